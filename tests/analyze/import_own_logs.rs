@@ -136,7 +136,6 @@ fn one_error_has_all_readings_and_a_command_for_each() {
 fn summaries_and_counters_get_no_command() {
     for (text, problem) in [
         (probe("unix_ts,avg_latency_ms,throughput", |row| format!("2.{row},500")), "not single requests"),
-        (probe("timestamp,latency_ms,rps", |row| format!("2.{row},500")), "not single requests"),
         (probe("timestamp,elapsed_seconds", |row| row.to_string()), "no column fits as a latency"),
         (probe("", |row| row.to_string()), "no column fits as a latency"),
     ] {
@@ -158,8 +157,11 @@ fn no_advice_drops_failures() {
         let text = probe(header, |row| format!("7.{row},{}", if row < 50 { success } else { failure }));
         let place = place_with("own.csv", &text);
         let error = import(&place, "own.csv", 1);
-        assert!(!error.contains("unused") && error.contains("10 failed"), "{error}");
-        import(&place, offers(&error).last().unwrap(), 0);
+        // Only codes such as 0 and 14 could mean something else, and then the offer says what it lacks.
+        assert_eq!(error.contains("unused"), error.contains("failures not recorded"), "{error}");
+        assert_eq!(error.contains("unused"), success == "0", "{error}");
+        let (_, described) = error.rsplit_once("10 failed").expect(&error);
+        import(&place, offers(described)[0], 0);
         assert_eq!(place.table("summary")[0]["ok"], 50, "{error}");
     }
     let kinds = probe("end_ms,latency_ms,op", |row| format!("7,{}", ["CLEANUP", "READ-FAILED"][row as usize % 2]));

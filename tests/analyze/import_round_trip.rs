@@ -6,7 +6,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus as Random;
 
-use super::planted_log::{Import, PlantedLog, Request};
+use super::planted_log::{Import, NOT_OFFERED, PlantedLog, Request};
 
 const EPOCH_US: i64 = 1_760_000_000_000_000;
 const UNITS: [&str; 4] = ["s", "ms", "us", "ns"];
@@ -50,13 +50,57 @@ fn simulate(random: &mut Random, has_failures: bool) -> Vec<(Request, i64)> {
             };
         }
     }
-    let is_ordered_by_end = random.random_bool(0.7);
-    requests.sort_by_key(|(request, _)| if is_ordered_by_end { request.end_us() } else { request.start_us });
     requests
+}
+
+/// Moves the requests to where a clock with this step puts them.
+fn truncate_times(requests: &mut [(Request, i64)], step_us: i64, logs_starts: bool) {
+    for (request, _) in requests {
+        let time_us = if logs_starts { request.start_us } else { request.end_us() };
+        request.start_us -= time_us % step_us;
+    }
+}
+
+/// Orders the lines as clients write them, or as a spreadsheet sorts them. Returns whether their times still show an order.
+fn order_lines(requests: &mut [(Request, i64)], random: &mut Random) -> bool {
+    let order = random.random_range(0..10);
+    match order {
+        0..4 => requests.sort_by_key(|(request, _)| request.end_us()),
+        4..6 => requests.sort_by_key(|(request, _)| request.start_us),
+        6 => requests.sort_by_key(|(request, client)| (*client, request.start_us)),
+        7 => requests.sort_by_key(|(request, _)| -request.end_us()),
+        8 => requests.sort_by_key(|(request, _)| request.latency_us),
+        _ => requests.shuffle(random),
+    }
+    order < 8
+}
+
+/// Returns columns that have no bearing on the requests, each with its name first.
+fn list_decoys(requests: &[(Request, i64)], random: &mut Random) -> Vec<Vec<String>> {
+    let names = ["number", "bytes", "connection", "revision", "is_leader", "keys", "timeout_ms", "region"];
+    let mut columns = names.map(|name| vec![name.to_owned()]);
+    let mut ends_us: Vec<i64> = requests.iter().map(|(request, _)| request.end_us()).collect();
+    ends_us.sort_unstable();
+    for (row, (request, client)) in requests.iter().enumerate() {
+        let revision = 5000 + ends_us.partition_point(|end_us| *end_us < request.end_us());
+        let cells = [
+            row.to_string(),
+            random.random_range(100..2000).to_string(),
+            client.to_string(),
+            revision.to_string(),
+            u8::from(client % 3 == 0).to_string(),
+            random.random_range(1..30).to_string(),
+            "5000".to_owned(),
+            ["east", "west"][row % 2].to_owned(),
+        ];
+        columns.iter_mut().zip(cells).for_each(|(column, cell)| column.push(cell));
+    }
+    columns.into_iter().filter(|_| random.random_bool(0.25)).collect()
 }
 
 fn format_in(unit: &str, us: i64) -> String {
     match unit {
+        "s" if us % 1_000_000 == 0 => (us / 1_000_000).to_string(),
         "s" => format!("{}.{:06}", us / 1_000_000, us % 1_000_000),
         "ms" if us % 1000 == 0 => (us / 1000).to_string(),
         "ms" => format!("{}.{:03}", us / 1000, us % 1000),
@@ -65,24 +109,30 @@ fn format_in(unit: &str, us: i64) -> String {
     }
 }
 
-fn write_log(seed: u64) -> PlantedLog {
+/// Also returns whether a name, an epoch or an order shows which column has the times.
+fn write_log(seed: u64) -> (PlantedLog, bool) {
     let random = &mut Random::seed_from_u64(seed);
     let has_status = random.random_bool(0.3);
-    let requests = simulate(random, has_status);
+    let mut requests = simulate(random, has_status);
     let time_unit = *UNITS.choose(random).unwrap();
     let latency_unit = if random.random_bool(0.5) { time_unit } else { *UNITS.choose(random).unwrap() };
     let zero_us = if random.random_bool(0.8) { EPOCH_US } else { 0 };
     let logs_starts = random.random_bool(0.5);
     let logs_both = random.random_bool(0.1);
+    let is_ordered = order_lines(&mut requests, random);
+    let step_us = *[1, 1, 1, 10_000, 100_000, 1_000_000].choose(random).unwrap();
+    if !logs_both && requests.iter().any(|(request, _)| request.start_us > 10 * step_us) {
+        truncate_times(&mut requests, step_us, logs_starts);
+    }
     let with_units = [format!("time_{time_unit}"), format!("latency_{latency_unit}")];
     let headers = [["", ""], ["t", "took"], ["timestamp", "latency"], [&with_units[0], &with_units[1]]];
     let names = if logs_both { &[["", ""], ["start", "end"]][..] } else { &headers };
     let [time_name, latency_name] = *names.choose(random).unwrap();
 
     let mut columns = [vec![time_name.to_owned()], vec![latency_name.to_owned()]].to_vec();
-    let mut others = ["number", "bytes", "connection", "state"].map(|name| vec![name.to_owned()]);
+    let mut state = vec!["state".to_owned()];
     let states = *[["ok", "failed"], ["200", "503"], ["0", "1"], ["ok", "NOT_LEADER"]].choose(random).unwrap();
-    for (row, (request, client)) in requests.iter().enumerate() {
+    for (request, _) in &requests {
         let time_us = if logs_starts || logs_both { request.start_us } else { request.end_us() };
         columns[0].push(format_in(time_unit, zero_us + time_us));
         columns[1].push(if logs_both {
@@ -90,32 +140,23 @@ fn write_log(seed: u64) -> PlantedLog {
         } else {
             format_in(latency_unit, request.latency_us)
         });
-        others[0].push(row.to_string());
-        others[1].push(random.random_range(100..2000).to_string());
-        others[2].push(client.to_string());
-        others[3].push(states[usize::from(request.has_failed)].to_owned());
+        state.push(states[usize::from(request.has_failed)].to_owned());
     }
-    let [number, bytes, connection, mut state] = others;
     if random.random_bool(0.4) {
-        for decoy in [number, bytes, connection] {
-            if random.random_bool(0.5) {
-                columns.push(decoy);
-            }
-        }
+        columns.extend(list_decoys(&requests, random));
         if !logs_both {
             columns.shuffle(random);
         }
     }
     if has_status {
-        // Under another name, a column of 0 and 1 next to a named latency could be anything.
-        if states[0] == "0" || random.random_bool(0.5) {
+        if random.random_bool(0.5) {
             "status".clone_into(&mut state[0]);
         }
         columns.push(state);
     }
     let rows = usize::from(time_name.is_empty())..=requests.len();
     let lines = rows.map(|row| columns.iter().map(|cells| &*cells[row]).collect::<Vec<_>>().join(",") + "\n");
-    PlantedLog {
+    let log = PlantedLog {
         file_name: "own.csv",
         text: lines.collect(),
         requests: requests.iter().map(|(request, _)| *request).collect(),
@@ -123,7 +164,8 @@ fn write_log(seed: u64) -> PlantedLog {
             format!("_{time_unit}"),
             if logs_both { format!("=end_{time_unit}") } else { format!("=latency_{latency_unit}") },
         ],
-    }
+    };
+    (log, is_ordered || zero_us > 0 || !["", "t"].contains(&time_name))
 }
 
 /// `ROUND_TRIP_SEEDS=0..5000` runs other cases, and `--nocapture` shows how often the import warns or asks.
@@ -134,9 +176,13 @@ fn import_returns_or_offers_the_planted_requests() {
     let mut failures = Vec::new();
     let mut counts = BTreeMap::from([(Import::Asked, 0)]);
     for seed in first.parse().unwrap()..end.parse().unwrap() {
-        let log = write_log(seed);
+        let (log, shows_its_clock) = write_log(seed);
         match log.import() {
             Ok(import) => *counts.entry(import).or_default() += 1,
+            // Any of its columns could be the clock, and the question says how to name it.
+            Err(problem) if !shows_its_clock && problem.starts_with(NOT_OFFERED) && problem.contains("--column") => {
+                *counts.entry(Import::NotOffered).or_default() += 1;
+            }
             Err(problem) => {
                 let head: Vec<_> = log.text.lines().take(3).collect();
                 println!("seed {seed}, {:?}, {head:?}: {problem}", log.answers);

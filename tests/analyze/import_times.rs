@@ -50,11 +50,12 @@ fn gaps_between_the_last_slow_responses_do_not_make_ends_starts() {
 }
 
 #[test]
-fn bare_columns_are_milliseconds_also_if_the_cluster_is_overloaded() {
+fn bare_columns_of_an_overloaded_cluster_are_milliseconds_only_under_a_name_of_the_scripts() {
     let random = &mut Random::seed_from_u64(1);
     let rows: Vec<_> = (0..2000).map(|row| (5 * row, random.random_range(1900..2100))).collect();
+    assert_eq!(bare_log(&rows, true).import(), Ok(Import::Right));
     let log = PlantedLog { file_name: "own.csv", ..bare_log(&rows, true) };
-    assert_eq!(log.import(), Ok(Import::Right));
+    assert_eq!(log.import(), Ok(Import::Asked));
 }
 
 /// Returns a minute of requests at random times, which show nothing. A slow one is at second 5.

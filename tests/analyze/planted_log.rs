@@ -8,6 +8,7 @@ use run_folder::operation::Outcome;
 
 /// The manual's tolerance for starts that are read as ends.
 const TOLERANCE_US: i64 = 500_000;
+pub(super) const NOT_OFFERED: &str = "the true reading is not offered";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Request {
@@ -32,6 +33,8 @@ pub(super) enum Import {
     Warned,
     /// Only with a command that a refusal offered.
     Asked,
+    /// Only with options that a refusal did not offer.
+    NotOffered,
 }
 
 pub(super) struct PlantedLog {
@@ -49,24 +52,33 @@ impl PlantedLog {
         fs::write(place.path().join(self.file_name), &self.text).unwrap();
         let command = format!("import {} --fault none", self.file_name);
         let first = run(&mut place.analyze(&command));
-        if first.code != Some(0) {
-            let offers = first.stderr.lines().filter_map(|line| line.strip_prefix("    analyze "));
-            for offer in offers.filter(|offer| self.answers.iter().all(|answer| offer.contains(answer))) {
-                if self.is_right_with(&place, offer)? {
-                    return Ok(Import::Asked);
-                }
-            }
-            return Err(format!("the true reading is not offered: {}", first.stderr));
+        if first.code == Some(0) {
+            return self.judge(&place, &command, &first.stderr)?.ok_or(format!("other requests: {}", first.stderr));
         }
-        let advice = first.stderr.split_once("import it again with ").and_then(|(_, rest)| rest.split_once(','));
-        match (self.take_run(&place), advice) {
-            (true, None) => Ok(Import::Right),
-            (true, Some(_)) => Ok(Import::RightAndWarned),
-            (false, Some((option, _))) if self.is_right_with(&place, &format!("{command} {option}"))? => {
-                Ok(Import::Warned)
+        let offers = first.stderr.lines().filter_map(|line| line.strip_prefix("    analyze "));
+        for offer in offers.filter(|offer| self.answers.iter().all(|answer| offer.contains(answer))) {
+            let answered = run(&mut place.analyze(offer));
+            if answered.code != Some(0) {
+                return Err(format!("`{offer}` does not settle it: {}", answered.stderr));
             }
-            (false, _) => Err(format!("other requests: {}", first.stderr)),
+            if self.judge(&place, offer, &answered.stderr)?.is_some() {
+                return Ok(Import::Asked);
+            }
         }
+        Err(format!("{NOT_OFFERED}: {}", first.stderr))
+    }
+
+    /// Returns how the run that a command has imported gives the planted requests; `None` if it does not.
+    fn judge(&self, place: &Workplace, command: &str, messages: &str) -> Result<Option<Import>, String> {
+        let advice = messages.split_once("import it again with ").and_then(|(_, rest)| rest.split_once(','));
+        Ok(match (self.take_run(place), advice) {
+            (true, None) => Some(Import::Right),
+            (true, Some(_)) => Some(Import::RightAndWarned),
+            (false, None) => None,
+            (false, Some((option, _))) => {
+                self.is_right_with(place, &format!("{command} {option}"))?.then_some(Import::Warned)
+            }
+        })
     }
 
     fn is_right_with(&self, place: &Workplace, command: &str) -> Result<bool, String> {

@@ -2,8 +2,8 @@
 //!
 //! The files of such a folder ([`source`]) are parsed ([`logs`], [`texts`]), combined ([`run`]) and written with the
 //! same writers as a recording ([`write`]). A latency log is split into cells ([`layout`], [`table`]) and read
-//! twice: first to test what its columns can mean ([`survey`], [`reading`], [`rules`], [`choice`]), and then to parse
-//! its requests ([`row_parser`]).
+//! twice: first to test what its columns can mean ([`survey`], [`reading`], [`rules`], [`statuses`], [`choice`]), and then
+//! to parse its requests ([`row_parser`]). If two readings fit and give different numbers, it asks ([`question`]).
 //!
 //! Values that no file contains stay unknown: null where the format allows it, and else a placeholder that the
 //! manifest lists as unknown ([`run_folder::manifest::Imported::unknown`]).
@@ -13,16 +13,20 @@
 mod cells;
 mod choice;
 mod consistency;
+mod duplicates;
 mod fault;
 mod fault_names;
 mod gaps;
 mod header;
+mod intervals;
+mod json;
 mod layout;
 mod lines;
 mod logs;
 mod number;
 mod operations;
 mod options;
+mod question;
 mod reading;
 mod requests;
 mod row_parser;
@@ -31,6 +35,7 @@ mod run;
 mod run_name;
 mod search;
 mod source;
+mod statuses;
 mod survey;
 mod table;
 #[cfg(test)]

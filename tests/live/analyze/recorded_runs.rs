@@ -47,7 +47,10 @@ fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
     let recorded = run(record.args(["--also", "delay 200ms target=leader at=4.5s for=1.5s"])).expect_code(0);
     let printed = recorded.stdout + &recorded.stderr;
     let headline = printed.lines().find(|line| line.starts_with("With 200 ms of delay on the leader")).expect(&printed);
-    assert!(headline.contains(" instead of ") && headline.contains("clients fared worst "), "{headline}");
+    assert!(
+        headline.contains(" instead of ") && headline.to_lowercase().contains("clients fared worst "),
+        "{headline}"
+    );
     let verdict = &place.table("verdict")[0];
     let median = printed.lines().find_map(|line| line.trim().strip_prefix("median ")).expect(&printed).trim();
     assert!(verdict["sentence"].as_str().is_some_and(|sentence| sentence.contains(median)), "{median}: {verdict}");

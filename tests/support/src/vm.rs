@@ -70,7 +70,7 @@ fn program(name: &str) -> Option<PathBuf> {
 /// difference in there, see `tests/support/vm/boot`.
 ///
 /// # Errors
-/// When the machine cannot be made, and with the end of the console when one does not end properly in time.
+/// When the machine cannot be made, and with the end of the console when one fails, or makes no progress for `timeout`.
 ///
 /// # Panics
 /// When files of this test cannot be written.
@@ -181,7 +181,7 @@ fn watch(
             line.clear();
         }
     });
-    let deadline = Instant::now() + timeout;
+    let mut deadline = Instant::now() + timeout;
     let mut all = Vec::new();
     let mut log = File::create(console).expect("the console's log can be made");
     let timed_out = loop {
@@ -190,6 +190,8 @@ fn watch(
                 writeln!(log, "{line}").expect("the console's log can be written");
                 if let Some(line) = line.strip_prefix("vm: ") {
                     tell(&format!("vm {number}: {line}"));
+                    // A machine that gets little CPU time is slow, but only one that makes no progress hangs.
+                    deadline = Instant::now() + timeout;
                 }
                 all.push(line);
             }
@@ -208,7 +210,7 @@ fn watch(
         return Ok(());
     }
     let how = match code {
-        _ if timed_out => format!("has not ended within {timeout:?}"),
+        _ if timed_out => format!("has made no progress for {timeout:?}"),
         Some(code) => format!("ended with {code}"),
         None => format!("died ({status})"),
     };

@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::interference::Interference;
+use crate::phases::ClockStep;
 use crate::secrets::Secrets;
 use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, input, output};
 
@@ -107,6 +108,9 @@ pub struct Imported {
     /// The time on the log's clock at which the run begins, if that clock began earlier. `--inject-at` counts from its 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_request_ms: Option<u64>,
+    /// The step of the log's clock, if that is coarse: 1000 for times in whole seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_step_ms: Option<u64>,
 }
 
 impl Imported {
@@ -581,6 +585,11 @@ impl Manifest {
     /// Returns the warning of an imported run whose times [may be starts](Imported::may_be_starts).
     pub fn may_be_starts(&self) -> Option<&str> {
         self.imported.as_ref()?.may_be_starts.as_deref()
+    }
+
+    /// Returns the step of the clock that timed the requests.
+    pub fn clock_step(&self) -> ClockStep {
+        ClockStep::from_ms(self.imported.as_ref().and_then(|imported| imported.clock_step_ms).unwrap_or(0))
     }
 
     /// Returns the member that clients with `--attach follower` used.

@@ -20,8 +20,10 @@
 //! Phases are never stored, so that a better rule can be applied to an old recording. Operations on neither side are in
 //! [`Phase::Edge`]. For netem, see [`FaultEvent::mechanism`].
 
+mod clock_step;
 mod windows;
 
+pub use clock_step::ClockStep;
 pub use windows::own_windows;
 
 use crate::FaultEvent;
@@ -128,6 +130,7 @@ pub struct Phases {
     fault: Option<Fault>,
     /// See [`Self::within`].
     cut: Window,
+    clock_step: ClockStep,
 }
 
 const UNCUT: Window = Window { from_ns: i64::MIN, to_ns: i64::MAX };
@@ -150,7 +153,7 @@ impl Phases {
         let end_ns = workload_end_ns.max(0);
         let faults: Vec<FaultEvent> = faults.iter().map(|fault| windows::end_with_last_pulse(fault, end_ns)).collect();
         let in_force: Vec<&FaultEvent> = faults.iter().filter(|fault| fault.applied_ns.is_some()).collect();
-        Self { warm_up_ns, end_ns, fault: Fault::of(&in_force, end_ns), cut: UNCUT }
+        Self { warm_up_ns, end_ns, fault: Fault::of(&in_force, end_ns), cut: UNCUT, clock_step: ClockStep::default() }
     }
 
     /// Cuts the phases to a time window. Requests count if they were due in it, and responses if they arrived in it. The
@@ -323,6 +326,16 @@ impl Phases {
             (phase, _) => self.end_of(phase)? - self.start_of(phase)?,
         };
         (length_ns > 0).then_some(length_ns as f64 / NS_PER_S)
+    }
+
+    /// Returns the phases of a run whose requests were timed by a clock with this step.
+    pub fn with_clock_step(self, clock_step: ClockStep) -> Self {
+        Self { clock_step, ..self }
+    }
+
+    /// Returns the step of the clock that timed the requests.
+    pub fn clock_step(&self) -> ClockStep {
+        self.clock_step
     }
 
     /// Widens the guard bands to at least `guard_ns` on both sides of the edges, for edges that are less exactly known.

@@ -79,11 +79,13 @@ impl<'a> Content<'a> {
 
     fn peek(mut reader: Box<dyn Read + 'a>, layers: usize) -> io::Result<Self> {
         let mut head = Vec::new();
-        // After a damaged beginning, the error occurs again when the rest is read.
-        match reader.by_ref().take(HEAD_BYTES).read_to_end(&mut head) {
-            Err(error) if head.is_empty() => Err(error),
-            _ => Ok(Self { reader: Cursor::new(head).chain(reader), layers }),
-        }
+        let rest = match reader.by_ref().take(HEAD_BYTES).read_to_end(&mut head) {
+            Ok(_) => reader,
+            Err(error) if head.is_empty() => return Err(error),
+            // A decoder need not repeat its error.
+            Err(error) => Box::new(FailedRead(error)),
+        };
+        Ok(Self { reader: Cursor::new(head).chain(rest), layers })
     }
 
     /// Returns its first few kilobytes.
@@ -106,6 +108,15 @@ impl Read for Content<'_> {
     }
 }
 
+/// The rest of a stream after an error.
+struct FailedRead(io::Error);
+
+impl Read for FailedRead {
+    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+        Err(io::Error::new(self.0.kind(), self.0.to_string()))
+    }
+}
+
 /// Returns the encoding of text that must be converted. In UTF-16 without a byte order mark, every second byte of ASCII is 0.
 fn encoding(head: &[u8]) -> Option<&'static Encoding> {
     match head {
@@ -121,6 +132,19 @@ mod tests {
     use flate2::read::GzEncoder;
 
     use super::*;
+
+    #[test]
+    fn wrong_checksum_is_reported_wherever_its_member_ends() {
+        for length in [1, 100, 4095, 4096, 4097, 20_000] {
+            let mut file = Vec::new();
+            GzEncoder::new(&*vec![b'a'; length], Compression::fast()).read_to_end(&mut file).unwrap();
+            let checksum = file.len() - 6;
+            file.extend_from_within(..);
+            file[checksum] ^= 1;
+            let problem = io::read_to_string(Content::open(&*file, 0).unwrap()).unwrap_err().to_string();
+            assert!(problem.contains("checksum"), "{length}: {problem}");
+        }
+    }
 
     #[test]
     fn text_is_the_same_however_it_is_saved() {

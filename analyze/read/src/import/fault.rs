@@ -299,7 +299,13 @@ impl Statement {
             Some(_) if !span.is_timed => {
                 notes.push("metadata.txt: ignored inject_at, because the log has no timestamps".to_owned())
             }
-            Some(start_ns) if (0..span.end_ns).contains(&start_ns) => statement.start_ns = Some(start_ns),
+            Some(start_ns) if (0..span.end_ns).contains(&start_ns) => {
+                statement.start_ns = Some(start_ns);
+                if metadata.is_of_script() && statement.end_time(start_ns, span).is_some_and(|end| end.0 > span.end_ns)
+                {
+                    statement.end = Some(FaultEnd::WithRun);
+                }
+            }
             // The scripts stop after their last put.
             Some(_) if metadata.is_of_script() => {
                 notes

@@ -8,7 +8,7 @@ use super::number::Unit;
 use super::words::{self, StatusColumn, is_among};
 
 /// Words in the names of columns that count many requests, summarize their latencies, or mix several metrics.
-const RATE_WORDS: &str = "iops ops qps requests rps throughput tps";
+const RATE_WORDS: &str = "count iops ops qps requests rps throughput tps";
 const AVERAGE_WORDS: &str = "average avg mean median metric p50 p90 p95 p99 p999 percentile";
 
 /// Which moment of a request a timestamp marks.
@@ -27,8 +27,8 @@ pub(super) enum Role {
     Phase,
     Rate,
     Average,
-    /// The number of a row or a client.
-    Identifier,
+    /// The number of a row or a client, or the size of a request.
+    Attribute,
     Unused,
     Unknown,
 }
@@ -43,7 +43,8 @@ impl Role {
             "kind" | "op" | "op_type" | "operation" => Self::Operation,
             "phase" => Self::Phase,
             "unused" => Self::Unused,
-            _ if is_among(stem, "client i id index n op_id seq thread worker") => Self::Identifier,
+            _ if is_among(stem, "client i id index op_id seq thread worker") => Self::Attribute,
+            _ if stem.split('_').any(|word| is_among(word, "bytes size")) => Self::Attribute,
             _ if stem.split('_').any(|word| is_among(word, RATE_WORDS)) => Self::Rate,
             _ if stem.split('_').any(|word| is_among(word, AVERAGE_WORDS)) => Self::Average,
             _ if unit.is_some() => Self::Unknown,
@@ -123,6 +124,11 @@ impl Column {
     /// Returns the unit to which cells with their own units are converted.
     pub(super) fn base_unit(&self) -> Unit {
         self.unit.unwrap_or(Unit::Milliseconds)
+    }
+
+    /// Whether neither its name nor an option says what it holds.
+    pub(super) fn is_unknown(&self) -> bool {
+        self.role == Role::Unknown
     }
 
     pub(super) fn is_time(&self) -> bool {

@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
-use super::cells::{DELIMITERS, Rows, Splitter, is_separator};
+use super::cells::{DELIMITERS, Row, Rows, is_separator};
 use super::header::{self, Column, ColumnMeaning, Role};
+use super::json;
 use super::lines::{Line, Lines};
 use super::number::is_number;
 use crate::Result;
@@ -12,9 +13,10 @@ use crate::Result;
 /// Limit on the lines above the header.
 const TITLE_LINES_MAX: usize = 20;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Layout {
-    pub(super) delimiter: char,
+    /// `None` for JSON lines.
+    pub(super) delimiter: Option<char>,
     /// Empty if the file has no header.
     pub(super) names: Vec<String>,
     /// The header, or else the first row.
@@ -26,6 +28,7 @@ pub(super) struct Layout {
 impl Layout {
     /// Returns `None` for a file without lines.
     pub(super) fn detect(path: &Path, meanings: &[ColumnMeaning], notes: &mut Vec<String>) -> Result<Option<Self>> {
+        let keys = json::find_keys(path)?;
         let mut lines = Lines::open(path)?;
         let mut head = Vec::new();
         while head.len() < TITLE_LINES_MAX
@@ -36,6 +39,9 @@ impl Layout {
         if head.is_empty() {
             return Ok(None);
         }
+        if let Some(names) = keys {
+            return Ok(Some(Self { delimiter: None, width: names.len(), names, first: head.remove(0) }));
+        }
         let (titles, layout) = Self::find_header(&head, meanings).unwrap_or_else(|| Self::find_rows(&head));
         for line in &head[..titles] {
             notes.push(format!("skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text)));
@@ -45,21 +51,19 @@ impl Layout {
 
     /// Finds a header of several columns that names a latency, and returns the number of lines above it too.
     fn find_header(head: &[Line], meanings: &[ColumnMeaning]) -> Option<(usize, Self)> {
-        let mut splitters = DELIMITERS.map(Splitter::new);
         for (position, line) in head.iter().enumerate() {
-            for splitter in &mut splitters {
-                let names = splitter.split(&line.text).unwrap_or_default();
+            for delimiter in DELIMITERS {
+                let Row { cells: names, width, .. } = Row::split(&line.text, delimiter);
                 if names.len() > 1 && names.iter().all(|name| is_number(name)) {
                     return None;
                 }
                 let mut columns = header::parse(&names);
                 header::apply(&mut columns, meanings);
                 // Words between blanks are a title, unless they also name a time.
-                let is_title = splitter.delimiter == ' ' && !columns.iter().any(Column::is_time);
+                let is_title = delimiter == ' ' && !columns.iter().any(Column::is_time);
                 let has_latency = columns.iter().any(|column| column.role == Role::Latency);
                 if has_latency && names.len() > 1 && !is_title && !names.iter().any(|name| is_number(name)) {
-                    let width = splitter.width;
-                    return Some((position, Self { delimiter: splitter.delimiter, names, width, first: line.clone() }));
+                    return Some((position, Self { delimiter: Some(delimiter), names, width, first: line.clone() }));
                 }
             }
         }
@@ -69,9 +73,8 @@ impl Layout {
     /// Splits at the delimiter that gives the most numbers. A line of words directly above the rows is their header.
     fn find_rows(head: &[Line]) -> (usize, Self) {
         let tables = DELIMITERS.map(|delimiter| {
-            let mut splitter = Splitter::new(delimiter);
-            let rows: Vec<_> = head.iter().map(|line| splitter.split(&line.text).unwrap_or_default()).collect();
-            (splitter, rows)
+            let rows: Vec<_> = head.iter().map(|line| Row::split(&line.text, delimiter).cells).collect();
+            (delimiter, rows)
         });
         let best = tables.into_iter().min_by_key(|(_, rows)| {
             // Titles may have numbers too.
@@ -80,7 +83,7 @@ impl Layout {
                 rows.concat().len(),
             )
         });
-        let (mut splitter, rows) = best.expect("there are delimiters");
+        let (delimiter, rows) = best.expect("there are delimiters");
         let mut counts: Vec<usize> = rows.iter().map(|cells| count_numbers(cells)).filter(|count| *count > 0).collect();
         counts.sort_unstable();
         let usual = counts.get(counts.len() / 2).copied().unwrap_or(1);
@@ -92,12 +95,15 @@ impl Layout {
         let names = above.last().filter(|names| count_numbers(names) == 0 && names.len() >= usual.min(2)).cloned();
         let titles = above.len() - usize::from(names.is_some());
         let first = head[titles.min(head.len() - 1)].clone();
-        splitter.split(&first.text);
-        (titles, Self { delimiter: splitter.delimiter, names: names.unwrap_or_default(), width: splitter.width, first })
+        let width = Row::split(&first.text, delimiter).width;
+        (titles, Self { delimiter: Some(delimiter), names: names.unwrap_or_default(), width, first })
     }
 
     pub(super) fn rows(&self, path: &Path) -> Result<Rows> {
-        Rows::open(path, self.delimiter, self.first.number - usize::from(!self.has_header()))
+        match self.delimiter {
+            Some(delimiter) => Rows::open(path, delimiter, self.first.number - usize::from(!self.has_header())),
+            None => Ok(Rows::Json { lines: Box::new(Lines::open(path)?), keys: self.names.clone() }),
+        }
     }
 
     pub(super) fn has_header(&self) -> bool {

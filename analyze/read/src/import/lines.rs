@@ -8,8 +8,8 @@ use text_file::{Content, End};
 
 use crate::{Error, Result};
 
-/// Longest accepted line. Lines of these files have at most some 50 characters, except titles.
-const LINE_BYTES_MAX: usize = 4096;
+/// Longest accepted line. Some tools log the body of each response.
+const LINE_BYTES_MAX: usize = 1 << 20;
 /// Limit on the size of a log: that of 50 million operations. Two tables of a run take as much memory as its log.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 
@@ -82,7 +82,7 @@ pub(super) fn check_size(path: &Path) -> Result<()> {
     Ok(())
 }
 
-fn open(path: &Path) -> Result<Content<'static>> {
+pub(super) fn open(path: &Path) -> Result<Content<'static>> {
     let file = File::open(path).map_err(cannot_read(path))?;
     let content = Content::open(file, 0).map_err(|error| Error::import(path, error.to_string()))?;
     if content.archive().is_some() {
@@ -105,7 +105,7 @@ mod tests {
             let line = lines.next().unwrap().unwrap();
             assert_eq!((line.number, line.text.as_str(), line.is_ended), expected);
         }
-        std::fs::write(&file, "7".repeat(100_000)).unwrap();
+        std::fs::write(&file, "7".repeat(LINE_BYTES_MAX + 1)).unwrap();
         assert!(Lines::open(file.path()).unwrap().next().unwrap_err().to_string().contains("line 1 is longer"));
     }
 }

@@ -3,17 +3,20 @@
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use itertools::Itertools;
 use run_folder::operation::Kind;
 
-use super::cells::{Row, Rows};
+use super::cells::{Row, Rows, UNCLOSED_QUOTE};
+use super::choice::Candidates;
 use super::layout::Layout;
 use super::lines::name;
 use super::number::{DecimalMark, Time, Unit};
 use super::operations::{Request, Status};
 use super::reading::Conventions;
 use super::row_parser::RowParser;
+use super::survey::{self, Profile};
 use super::table::{RowError, Table};
-use super::{Options, choice, survey};
+use super::{Options, duplicates, question};
 use crate::numbers::counted;
 use crate::{Error, Result};
 
@@ -22,8 +25,8 @@ const NS_PER_S: f64 = 1e9;
 const NAMED_MAX: usize = 3;
 /// Number of rows that show how a log writes its numbers.
 const HEAD_ROWS: usize = 1000;
-/// Whole milliseconds are often the same by chance.
-const DOUBLED_SHARE: usize = 20;
+/// A finer clock hides nothing that an analysis looks at.
+const COARSE_STEP_S_MIN: f64 = 0.05;
 
 /// The content of `latency.log` or `anomaly.log`.
 #[derive(Debug, Default)]
@@ -39,6 +42,8 @@ pub(super) struct Log {
     pub(super) may_lack_failures: bool,
     /// See [`run_folder::manifest::Imported::may_be_starts`].
     pub(super) may_be_starts: Option<String>,
+    /// See [`run_folder::manifest::Imported::clock_step_ms`].
+    pub(super) clock_step_ms: Option<u64>,
     invalid_lines: usize,
     first_problems: Vec<String>,
     pub(super) notes: Vec<String>,
@@ -47,11 +52,11 @@ pub(super) struct Log {
 impl Log {
     /// Adds a row, or returns why the file is refused.
     fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), String> {
-        let number = row.line.number;
+        let number = row.number;
         match request {
             Ok(request) => self.requests.push(request),
             // The script was killed while it wrote the line.
-            Err(_) if !row.line.is_ended => {
+            Err(_) if !row.is_ended => {
                 self.notes.push(format!("skipped line {number}, which is truncated"));
                 self.may_lack_failures = self.has_statuses;
             }
@@ -98,11 +103,12 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
     let mut rows = layout.rows(path)?;
     let head: Vec<Row> = std::iter::from_fn(|| rows.next().transpose()).take(HEAD_ROWS).collect::<Result<_>>()?;
     let Some(first) = head.first() else { return Ok(log) };
-    let table =
-        Table::new(layout, &head, conventions.has_script_name, options, &mut log.notes).map_err(refuse(path))?;
-    let profiles = survey::survey(&table, path)?;
-    let choice = choice::choose(&table, &profiles, conventions, &options.command).map_err(refuse(path))?;
-    let parser = RowParser::new(&table, &profiles, choice).map_err(refuse(path))?;
+    let tables = Table::list(&layout, &head, options, &mut log.notes).map_err(refuse(path))?;
+    let surveys =
+        keep_possible(tables.iter().map(|table| survey::survey(table, path).map(|profiles| (table, profiles))))?;
+    let candidates = choose(&surveys, conventions, &options.command).map_err(refuse(path))?;
+    let table = candidates.table;
+    let parser = RowParser::new(&candidates).map_err(refuse(path))?;
     log.notes.extend(parser.notes(first));
     // The script for disk delays has NaN for every failure.
     log.has_statuses = !parser.statuses.is_empty() || table.layout.names == ["op", "seconds"];
@@ -113,12 +119,15 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
         if row.cells == table.layout.names {
             continue;
         }
+        if parser.has_swallowed_rows(&row) {
+            return Err(Error::import(path, format!("line {} {UNCLOSED_QUOTE}\nhint: fix the line", row.number)));
+        }
         let request = parser.parse(&row);
         if request.is_ok() && table.is_ragged(&row) {
-            first_ragged.get_or_insert(row.line.number);
+            first_ragged.get_or_insert(row.number);
         }
-        if request.is_ok() && !row.line.is_ended {
-            log.notes.push(format!("line {} has no trailing newline and may be truncated", row.line.number));
+        if request.is_ok() && !row.is_ended {
+            log.notes.push(format!("line {} has no trailing newline and may be truncated", row.number));
         }
         log.add(&row, request).map_err(refuse(path))?;
     }
@@ -132,17 +141,38 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
     }
     log.time_unit = parser.time_unit();
     log.may_be_starts = parser.may_be_starts();
+    let coarse_step_s = parser.clock_step_s().filter(|step_s| *step_s >= COARSE_STEP_S_MIN);
+    log.clock_step_ms = coarse_step_s.map(|step_s| (step_s * 1e3).round() as u64);
     log.has_statuses |= log.requests.iter().any(|request| request.status == Status::Failed);
     log.has_kinds = parser.kind.is_some();
     if log.time_unit.is_some() {
-        log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns));
-        let doubled =
-            log.requests.windows(2).filter(|pair| Request { line: pair[1].line, ..pair[0] } == pair[1]).count();
-        if doubled > 0 && log.requests.len() / doubled < DOUBLED_SHARE {
-            log.notes.push(format!("found duplicate lines ({doubled}); each is imported as a separate operation"));
-        }
+        log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns, request.line));
+        duplicates::settle(&mut log.requests, options.duplicates, &options.command).map_err(refuse(path))?;
     }
     log.finish(path, options.is_lenient)
+}
+
+/// Returns the only reading that fits, or else the question which of them is right.
+fn choose<'a>(
+    surveys: &'a [(&'a Table, Vec<Profile<'a>>)],
+    conventions: Conventions,
+    command: &str,
+) -> Result<Candidates<'a>, String> {
+    let weighed = surveys.iter().map(|(table, profiles)| Candidates::weigh(table, profiles, conventions));
+    let mut all = keep_possible(weighed)?;
+    match &all[..] {
+        [only] if only.are_settled() => Ok(all.remove(0)),
+        _ => Err(question::ask(&all, command)),
+    }
+}
+
+/// Returns the results that succeeded, or the first error if none did.
+fn keep_possible<T, E>(results: impl Iterator<Item = Result<T, E>>) -> Result<Vec<T>, E> {
+    let (possible, errors): (Vec<T>, Vec<E>) = results.partition_result();
+    match errors.into_iter().next() {
+        Some(error) if possible.is_empty() => Err(error),
+        _ => Ok(possible),
+    }
 }
 
 fn refuse(path: &Path) -> impl Fn(String) -> Error {
@@ -154,7 +184,7 @@ pub(super) fn anomalies(path: &Path, unit: Unit, run_ns: &RangeInclusive<i64>, i
     let mut log = Log { has_statuses: true, ..Log::default() };
     let mut rows = Rows::open_simple(path)?;
     while let Some(row) = rows.next()? {
-        if row.line.number == 1 && row.cells.first().is_some_and(|cell| cell.eq_ignore_ascii_case("end_ms")) {
+        if row.number == 1 && row.cells.first().is_some_and(|cell| cell.eq_ignore_ascii_case("end_ms")) {
             continue;
         }
         let failure = match parse_anomaly(&row.cells, unit) {
@@ -180,13 +210,13 @@ fn parse_anomaly(cells: &[String], unit: Unit) -> Option<Request> {
 pub(super) fn throughput(path: &Path) -> Result<Option<(u64, u64)>> {
     let (mut sum, mut most) = (0_u64, 0);
     let mut rows = Rows::open_simple(path)?;
-    while let Some(Row { line, cells, .. }) = rows.next()? {
+    while let Some(Row { number, cells, .. }) = rows.next()? {
         match cells.get(1).and_then(|ops| ops.parse::<u64>().ok()) {
             Some(ops) => {
                 sum = sum.saturating_add(ops);
                 most = most.max(ops);
             }
-            None if line.number == 1 => {}
+            None if number == 1 => {}
             None => return Ok(None),
         }
     }
@@ -272,7 +302,7 @@ mod tests {
         let mut notes = Vec::new();
         for text in [
             log(|end, took| format!("{end};{}", comma(took))),
-            log(|end, took| format!("{end},{}", comma(took))),
+            "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", comma(took))),
             log(|end, took| format!("{}.0;{took}", end)),
             log(|end, took| format!("{};{}", grouped(end), comma(took))),
             log(|end, took| format!("{:e},{took:e}", end as f64)),
@@ -280,7 +310,6 @@ mod tests {
             log(|end, took| format!("{},{took}", end as f64 / 1e3)),
             log(|end, took| format!("{},{}", end * 1000, took * 1e3)),
             log(|end, took| format!("{end},{}", took * 1e3)),
-            "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
         ] {
             let found = latency_of(&text, false).unwrap_or_else(|error| panic!("{error}\n{}", &text[..80]));
             let differ = |(one, other): (&Request, &Request)| (one.start_ns - other.start_ns).abs() > 1000;
@@ -340,7 +369,6 @@ mod tests {
         let parsed = latency_of("end_ms,latency_ms\n300,1\n100,2\n300,1\n", false).expect("lines");
         let ends: Vec<_> = parsed.requests.iter().map(|answer| answer.end_ns / NS_PER_MS).collect();
         assert_eq!(ends, [100, 300, 300]);
-        insta::assert_snapshot!(parsed.notes[0], @"latency.log: found duplicate lines (1); each is imported as a separate operation");
     }
 
     #[test]
@@ -355,6 +383,8 @@ mod tests {
     fn ambiguous_and_mostly_invalid_logs_are_refused_even_if_lenient() {
         let logs = [
             log(|end, took| format!("{end},{took:.0},503")),
+            log(|end, took| format!("{end},{}", took.to_string().replace('.', ","))),
+            "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
             log(|end, took| format!("{end};{took};0")),
             log(|end, took| format!("{end},{took},FAILED")),
             log(|end, took| format!("{end},{}", took / 20.0)),

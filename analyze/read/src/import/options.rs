@@ -5,6 +5,7 @@ use run_folder::Label;
 use run_folder::spec::Target;
 use run_folder::units::{self, Unit};
 
+use super::duplicates::Duplicates;
 use super::fault::FaultEnd;
 use super::fault_names::{self, Fault};
 use super::header::ColumnMeaning;
@@ -24,6 +25,9 @@ pub struct Options {
     /// Decimal mark of the log's numbers
     #[arg(long, value_name = "MARK")]
     pub(super) decimal: Option<DecimalMark>,
+    /// What to do if the log has its requests twice
+    #[arg(long, value_name = "ACTION")]
+    pub(super) duplicates: Option<Duplicates>,
     /// The fault, as in "delay 20ms"; none for a baseline
     ///
     /// Also the recorder's other kinds, as in kill, "loss 5%" or "rate 1mbit"; or `unknown` for any other fault.
@@ -68,6 +72,7 @@ impl Options {
             || self.target.is_some()
             || self.label.is_some()
             || self.decimal.is_some()
+            || self.duplicates.is_some()
             || !self.columns.is_empty()
     }
 }

@@ -63,10 +63,15 @@ impl<'a> Reading<'a> {
         let series =
             Series { values: values.collect(), resolution: end.series.resolution, ..Series::default() }.summarize();
         let is_guess = [start, &end].iter().any(|measure| !matches!(measure.column.role, Role::Time(Some(_))));
-        let is_latency = series.low >= 0.0 && !(is_guess && only_counts_up(&series));
+        let is_latency = series.low >= 0.0 && !(is_guess && is_counter(&series));
         let latency = Measure { series: Rc::new(series), is_inferred: false, ..end };
         let reading = Self { time: Some(start.clone()), is_difference: true, ..Self::untimed(latency, is_guess) };
         (is_latency && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)
+    }
+
+    /// Whether a column has its times or its latencies.
+    pub(super) fn uses(&self, column: &Column) -> bool {
+        self.time.iter().chain([&self.latency]).any(|measure| measure.column.index == column.index)
     }
 
     pub(super) fn median_s(&self) -> f64 {
@@ -88,7 +93,8 @@ pub(super) fn list<'a>(
     let latencies = latency_columns(profiles, has_header);
     let mut readings = Vec::new();
     for latency in latencies {
-        let is_guess = latency.column.role != Role::Latency || may_be_clock(latency);
+        let is_guess =
+            latency.column.role != Role::Latency || (profiles.len() > 1 && may_be_clock(latency, has_header));
         let mut clocks = times.clone();
         clocks.retain(|time| time.column.index != latency.column.index);
         let is_sure = clocks.iter().any(|time| is_sure_time(time, has_header));
@@ -200,33 +206,49 @@ pub(super) fn has_times_of_day(profile: &Profile<'_>) -> bool {
     profile.column.role == Role::Unknown && has_time
 }
 
-/// `elapsed` is also a name for the run's clock.
-fn may_be_clock(profile: &Profile<'_>) -> bool {
-    profile.column.stem == "elapsed" && !profile.column.is_stated && profile.series.counts_up
+/// Whether a latency by its name or its position counts up. `elapsed` is also a name for the run's clock.
+fn may_be_clock(profile: &Profile<'_>, has_header: bool) -> bool {
+    let has_weak_role = !has_header || profile.column.stem == "elapsed";
+    has_weak_role && !profile.column.is_stated && only_counts_up(&profile.series)
 }
 
-/// Returns the named columns that have latencies, or else those that could have any.
+/// Returns the named columns that have latencies, or else all that could have any.
 fn latency_columns<'a, 'b>(profiles: &'b [Profile<'a>], has_header: bool) -> Vec<&'b Profile<'a>> {
     if may_be_swapped(profiles, has_header) {
-        return profiles.iter().filter(|profile| !only_counts_up(&profile.series)).collect();
+        return profiles.iter().filter(|profile| !is_counter(&profile.series)).collect();
     }
     let mut named: Vec<_> = profiles.iter().filter(|profile| profile.column.role == Role::Latency).collect();
     keep_best(&mut named, |latency| latency.column.is_stated);
-    if profiles.len() > 1 {
-        named.retain(|latency| {
-            latency.column.is_stated || (has_header && !may_be_clock(latency)) || !only_counts_up(&latency.series)
-        });
-    }
-    if !named.is_empty() {
+    // A latency that never varies may be a setting, such as the injected delay.
+    let is_settled = named
+        .iter()
+        .any(|latency| latency.column.is_stated || !(latency.series.is_constant || may_be_clock(latency, has_header)));
+    if is_settled || (profiles.len() == 1 && !named.is_empty()) {
         return named;
     }
-    let others = profiles.iter().filter(|profile| {
-        let Profile { column, series, .. } = profile;
-        let is_open = column.role == Role::Unknown || (column.role == Role::Time(None) && !column.is_stated);
-        let is_status = profile.has_outcomes() || profile.has_flags() || profile.words.keys().eq(["200"]);
-        is_open && !is_status && 2 * series.count > series.values.len() && series.max > 0.0 && !only_counts_up(series)
-    });
-    others.collect()
+    named.retain(|latency| !may_be_clock(latency, has_header) || !is_counter(&latency.series));
+    let mut others: Vec<_> = profiles.iter().filter(|profile| could_have_latencies(profile)).collect();
+    if named.iter().any(|latency| latency.series.is_constant) {
+        others.retain(|other| other.column.is_unknown() && !other.series.is_constant && !other.series.counts_up);
+    }
+    // Only a request that failed may lack its latency.
+    if !profiles.iter().any(Profile::may_be_status) {
+        keep_best(&mut others, |other| !other.words.contains_key(""));
+    }
+    named.append(&mut others);
+    named
+}
+
+fn could_have_latencies(profile: &Profile<'_>) -> bool {
+    let Profile { column, series, .. } = profile;
+    let is_open = column.is_unknown() || (column.role == Role::Time(None) && !column.is_stated);
+    let is_status = profile.may_be_status() || profile.words.keys().eq(["200"]);
+    is_open && !is_status && 2 * series.count > series.values.len() && series.max > 0.0 && !is_counter(series)
+}
+
+/// Whether a column cannot have latencies, even if the lines were sorted by it.
+fn is_counter(series: &Series) -> bool {
+    series.epoch_unit().is_some() || (series.count >= ROWS_MIN && series.has_equal_steps())
 }
 
 /// Whether a column is a clock or a counter.
@@ -249,12 +271,20 @@ fn measures<'a>(profile: &Profile<'a>, known: Option<Unit>, is_possible: impl Fn
     units.map(|unit| Measure { column, series: Rc::clone(series), unit, is_inferred: known.is_none() }).collect()
 }
 
-/// The header's unit counts unless it is impossible.
+/// If the header's unit is impossible, the possible ones are its rivals.
 fn latency_measures<'a>(latency: &Profile<'a>, conventions: Conventions) -> Vec<Measure<'a>> {
-    let median = latency.series.median;
     let named = latency.column.unit.or(conventions.latency_unit);
-    let known = named.filter(|unit| POSSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
-    measures(latency, known, |unit| POSSIBLE_LATENCY_S.contains(&(median * unit.seconds())))
+    let mut all = measures(latency, named, |unit| is_possible_latency(latency, unit));
+    if named.is_some_and(|unit| !is_possible_latency(latency, unit)) {
+        all.extend(measures(latency, None, |unit| is_possible_latency(latency, unit)));
+    }
+    // A unit that an option or the cells state is the same in both lists.
+    all.dedup_by_key(|measure| measure.unit);
+    all
+}
+
+fn is_possible_latency(latency: &Profile<'_>, unit: Unit) -> bool {
+    POSSIBLE_LATENCY_S.contains(&(latency.series.median * unit.seconds()))
 }
 
 fn time_measures<'a>(time: &Profile<'a>, has_header: bool) -> Result<Vec<Measure<'a>>, String> {

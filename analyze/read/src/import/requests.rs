@@ -26,6 +26,7 @@ pub(super) struct Requests {
     pub(super) has_duration: bool,
     pub(super) has_all_failures: bool,
     pub(super) may_be_starts: Option<String>,
+    pub(super) clock_step_ms: Option<u64>,
 }
 
 /// Reads the latency log at `path`, and the source's `anomaly.log`.
@@ -75,6 +76,7 @@ pub(super) fn read(
         has_duration: are_timed || duration_ns.is_some(),
         has_all_failures: has_failures && !log.may_lack_failures,
         may_be_starts: log.may_be_starts,
+        clock_step_ms: log.clock_step_ms,
     })
 }
 

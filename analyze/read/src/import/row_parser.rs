@@ -3,7 +3,7 @@
 use run_folder::operation::Kind;
 
 use super::cells::Row;
-use super::choice::Choice;
+use super::choice::{Candidates, Choice};
 use super::header::{self, Anchor, Column, Role};
 use super::layout::shortened;
 use super::number::{DecimalMark, Time, Unit, parse_iso};
@@ -29,28 +29,27 @@ pub(super) struct RowParser<'a> {
 }
 
 impl<'a> RowParser<'a> {
-    pub(super) fn new(table: &'a Table, profiles: &'a [Profile<'a>], choice: Choice<'a>) -> Result<Self, String> {
+    /// Takes the first reading of the candidates.
+    pub(super) fn new(candidates: &Candidates<'a>) -> Result<Self, String> {
+        let Candidates { table, profiles, .. } = *candidates;
+        let choice = candidates.choices[0].clone();
+        let statuses = &candidates.statuses[0];
         let kind = find_only(table, Role::Operation, "operation")?;
         let phase = find_only(table, Role::Phase, "phase")?;
-        let Reading { time, latency, .. } = &choice.reading;
-        let used = [kind, phase, choice.status, time.as_ref().map(|time| time.column), Some(latency.column)];
-        let mut statuses: Vec<_> = choice.status.map(|column| (column, StatusColumn::Status)).into_iter().collect();
-        let mut ignored = Vec::new();
-        for column in table.columns.iter().filter(|column| used.iter().flatten().all(|used| used.index != column.index))
-        {
-            match column.role {
-                Role::Status(status) => statuses.push((column, status)),
-                Role::Unused => {}
-                _ => ignored.push(column),
-            }
-        }
-        statuses.iter().try_for_each(|&(column, status)| check_has_successes(&profiles[column.index], status))?;
+        let ignored = table.columns.iter().filter(|column| {
+            let is_used = choice.reading.uses(column)
+                || statuses.type_of(column).is_some()
+                || kind.iter().chain(&phase).any(|used| used.index == column.index);
+            !is_used && column.role != Role::Unused
+        });
+        let ignored = ignored.collect();
+        let statuses = statuses.columns.iter().map(|(profile, status)| (profile.column, *status)).collect();
         Ok(Self { table, profiles, choice, statuses, kind, phase, ignored })
     }
 
     /// Returns what the reading assumes.
     pub(super) fn notes(&self, first: &Row) -> Vec<String> {
-        let Choice { reading, status, sign_of_starts, has_script_form, .. } = &self.choice;
+        let Choice { reading, sign_of_starts, has_script_form, .. } = &self.choice;
         let mut notes = Vec::new();
         if !self.ignored.is_empty() {
             notes.push(format!("ignored columns: {}", header::list(self.ignored.iter().copied())));
@@ -80,7 +79,9 @@ impl<'a> RowParser<'a> {
         if reading.latency.column.role != Role::Latency && !reading.is_difference {
             notes.push(format!("assuming the column {:?} has the latencies", reading.latency.column.name));
         }
-        notes.extend(status.map(|column| format!("assuming the column {:?} says which requests failed", column.name)));
+        for (column, _) in self.statuses.iter().filter(|(column, _)| column.is_unknown()) {
+            notes.push(format!("assuming the column {:?} says which requests failed", column.name));
+        }
         if let Some(Measure { column, unit, .. }) = &reading.time
             && !matches!(column.role, Role::Time(Some(_)))
         {
@@ -117,6 +118,22 @@ impl<'a> RowParser<'a> {
         self.choice.reading.time.as_ref().map(|time| time.unit)
     }
 
+    /// Returns the smallest difference that the log's times can show, up to a second.
+    pub(super) fn clock_step_s(&self) -> Option<f64> {
+        let time = self.choice.reading.time.as_ref()?;
+        Some((time.series.resolution * time.unit.seconds()).min(1.0))
+    }
+
+    /// Whether a quoted cell has a line that is a request itself, as between two stray quotes.
+    pub(super) fn has_swallowed_rows(&self, row: &Row) -> bool {
+        let Some(delimiter) = self.table.layout.delimiter else { return false };
+        let mut lines = row.cells.iter().flat_map(|cell| cell.lines().skip(1));
+        lines.any(|line| {
+            let inner = Row::split(line, delimiter);
+            inner.width == row.width && self.parse(&inner).is_ok()
+        })
+    }
+
     /// Parses a row. In a log without times, its request begins at 0.
     pub(super) fn parse(&self, row: &Row) -> Result<Request, RowError> {
         let reading = &self.choice.reading;
@@ -146,7 +163,7 @@ impl<'a> RowParser<'a> {
         let latency_ns = latency_ns.unwrap_or(0);
         let start_ns = if reading.anchor == Anchor::End { time_ns - latency_ns } else { time_ns };
         let phase = self.phase.map(|column| self.word(&cells, column, words::parse_phase)).transpose()?;
-        Ok(Request { line: row.line.number as u32, start_ns, end_ns: start_ns + latency_ns, kind, status, phase })
+        Ok(Request { line: row.number as u32, start_ns, end_ns: start_ns + latency_ns, kind, status, phase })
     }
 
     fn mark(&self, measure: &Measure<'_>) -> DecimalMark {
@@ -171,7 +188,7 @@ impl<'a> RowParser<'a> {
         let Some(latency) = Time::parse_duration(cell, self.mark(measure)) else { return Ok(None) };
         // Spreadsheets that separate thousands with points separate cells with semicolons.
         let has_doubtful_mark = self.table.marks[column.index].is_none()
-            && (cell.contains(',') || (cell.contains('.') && self.table.layout.delimiter == ';'));
+            && (cell.contains(',') || (cell.contains('.') && self.table.layout.delimiter == Some(';')));
         if has_doubtful_mark && DecimalMark::proven_by(cell).is_none() {
             return Err(RowError::Ambiguous(format!(
                 "has the latency {cell}, which may have decimals or thousands\n\
@@ -187,22 +204,15 @@ impl<'a> RowParser<'a> {
         to_ns(latency, measure.unit).map(Some)
     }
 
-    /// One column that reports a failure is enough, but all must report a success.
     fn has_failed_status(&self, cells: &[String]) -> Result<bool, RowError> {
-        if self.statuses.is_empty() {
-            for column in &self.ignored {
-                self.word(cells, column, words::check_ignored)?;
-            }
+        let deciding = self.statuses.iter().max_by_key(|(column, status)| status.report(column.cell(cells)));
+        if let Some((column, status)) = deciding {
+            return self.word(cells, column, |cell| status.is_failure(cell));
         }
-        let mut result = Ok(false);
-        for (column, status) in &self.statuses {
-            match self.word(cells, column, |cell| status.is_failure(cell)) {
-                Ok(true) => return Ok(true),
-                Ok(false) => {}
-                Err(error) => result = Err(error),
-            }
+        for column in &self.ignored {
+            self.word(cells, column, words::check_ignored)?;
         }
-        result
+        Ok(false)
     }
 
     fn word<T>(
@@ -222,33 +232,6 @@ impl<'a> RowParser<'a> {
             RowError::Ambiguous(text)
         })
     }
-}
-
-/// In a column of errors or exit codes, any unknown word is a failure. If all are, one probably means a success.
-fn check_has_successes(profile: &Profile<'_>, status: StatusColumn) -> Result<(), String> {
-    let column = profile.column;
-    let mut cells = profile.words.keys().filter(|cell| **cell != column.name);
-    let is_open_ended = matches!(status, StatusColumn::Error | StatusColumn::ExitCode);
-    if !is_open_ended
-        || column.is_stated
-        || !profile.has_all_words()
-        || cells.clone().any(|cell| status.is_failure(cell) != Ok(true))
-    {
-        return Ok(());
-    }
-    let Some(cell) = cells.find(|cell| words::may_mean_success(cell)) else { return Ok(()) };
-    let remedy = if profile.count_failures(StatusColumn::Status).is_some() {
-        format!("use {}", column.option("status"))
-    } else {
-        "replace it with 0".to_owned()
-    };
-    Err(format!(
-        "every request would count as failed, including those with {:?} in the column {:?}\n\
-         hint: if that means a success, {remedy}; if all requests did fail, confirm it with {}",
-        shortened(cell),
-        column.name,
-        column.option(status.name())
-    ))
 }
 
 /// Returns the column with a role, of which a log can have only one.

@@ -1,7 +1,11 @@
 //! Tests readings against all rows. Evidence compares them with each other; doubts count only where evidence is silent.
 
+use run_folder::operation::Kind;
+
+use super::gaps;
 use super::header::{Anchor, Role};
-use super::number::Unit;
+use super::number::{NS_MAX, Unit};
+use super::operations::{Request, Status};
 use super::reading::{Reading, SHELL_OPS_PER_S_MAX};
 use super::survey::ROWS_MIN;
 
@@ -9,6 +13,8 @@ use super::survey::ROWS_MIN;
 pub(super) const CLIENTS_MAX: f64 = 64.0;
 /// Limit on the clients of a closed loop, and on the requests that an overloaded cluster has in flight at its fastest.
 const IN_FLIGHT_MAX: f64 = 2000.0;
+/// Times are steady if the steps between them differ by less than this share of a step.
+const STEADY_SHARE: f64 = 0.05;
 
 /// The share of each pattern that a reading leaves unexplained.
 #[derive(Debug, Clone, Copy)]
@@ -65,6 +71,25 @@ impl Misfits {
             None
         }
     }
+}
+
+/// Whether the import would refuse a reading, because most of its time has no requests.
+pub(super) fn has_too_many_gaps(reading: &Reading<'_>) -> bool {
+    let requests = points(reading).into_iter().map(|point| Request {
+        line: 0,
+        start_ns: to_ns(point.start),
+        end_ns: to_ns(point.end),
+        kind: Kind::Put,
+        status: Status::Acknowledged,
+        phase: None,
+    });
+    let mut requests: Vec<_> = requests.collect();
+    requests.sort_unstable_by_key(|request| request.start_ns);
+    gaps::check(&requests, &[]).is_err()
+}
+
+fn to_ns(seconds: f64) -> i64 {
+    ((seconds * 1e9) as i64).clamp(-NS_MAX / 2, NS_MAX / 2)
 }
 
 /// A row in seconds.
@@ -175,6 +200,12 @@ fn overlap_misfit(points: &[Point], reading: &Reading<'_>, tick_s: f64) -> f64 {
     if reading.rate().unwrap_or(0.0) * reading.median_s() > IN_FLIGHT_MAX {
         return 1.0;
     }
+    // A schedule explains steady times in any unit, and its requests in flight have a limit by chance.
+    let times: Vec<f64> = points.iter().map(|point| point.time).collect();
+    let step_s = 1.0 / reading.rate().unwrap_or(1.0);
+    if spread(&times, &times[1..], 0.0) < STEADY_SHARE * step_s * times.len() as f64 {
+        return 1.0;
+    }
     let margin_s = 5.0 * reading.median_s() + tick_s;
     let extent = points[0].time - margin_s..points[points.len() - 1].time + margin_s;
     // A slow request that is moved out of the log overlaps nothing, whichever reading is right.
@@ -208,7 +239,7 @@ fn count_in_flight(points: &[Point], reading: &Reading<'_>, anchor: Anchor, tick
 }
 
 /// Returns why a reading is implausible. What a header or an option states is not doubted.
-pub(super) fn doubts(reading: &Reading<'_>, is_script_log: bool) -> Vec<&'static str> {
+pub(super) fn doubts(reading: &Reading<'_>) -> Vec<&'static str> {
     let latency = &reading.latency;
     let [low_s, max_s] = [latency.series.low, latency.series.max].map(|value| value * latency.unit.seconds());
     let rate = reading.rate().unwrap_or(0.0);
@@ -217,16 +248,16 @@ pub(super) fn doubts(reading: &Reading<'_>, is_script_log: bool) -> Vec<&'static
     let has_free_clock =
         reading.time.as_ref().is_some_and(|time| time.is_inferred && time.series.epoch_unit().is_none());
     let has_known_latency = !latency.is_inferred && !reading.is_difference;
-    // The older scripts write milliseconds, and a program with a finer clock likely uses its unit for both columns.
-    let has_usual_unit = match latency.unit {
-        Unit::Seconds => is_script_log && time_unit == Unit::Milliseconds,
-        Unit::Milliseconds => time_unit == Unit::Microseconds && !has_free_clock,
-        Unit::Microseconds | Unit::Nanoseconds => time_unit == Unit::Nanoseconds && !has_free_clock,
-    };
     let median_s = reading.median_s();
     let mut doubts = Vec::new();
     if reading.is_guess && !reading.is_difference && latency.column.role != Role::Latency && low_s == max_s {
         doubts.push("the latency never varies");
+    }
+    // Lines that are not in the order of time may have been sorted by latency.
+    let is_in_time_order = reading.time.as_ref().is_none_or(|time| time.series.rises);
+    let counts_up = latency.series.counts_up && latency.series.count >= ROWS_MIN;
+    if reading.is_guess && counts_up && is_in_time_order {
+        doubts.push("the latency only grows, like a clock");
     }
     if has_free_clock && has_known_latency && rate > SHELL_OPS_PER_S_MAX && length_s < 1.0 {
         doubts.push("the log would last less than a second");
@@ -242,8 +273,6 @@ pub(super) fn doubts(reading: &Reading<'_>, is_script_log: bool) -> Vec<&'static
         doubts.push("requests would outlast the whole log");
     } else if low_s >= 1.0 && rate * low_s > IN_FLIGHT_MAX {
         doubts.push("thousands of requests would be in flight throughout");
-    } else if has_usual_unit && median_s >= 1.0 && rate * median_s >= CLIENTS_MAX {
-        doubts.push("the cluster would be overloaded, unlike in the usual unit");
     }
     doubts
 }

@@ -129,6 +129,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
             has_all_failures: Some(requests.has_all_failures),
             may_be_starts: requests.may_be_starts.clone(),
             first_request_ms,
+            clock_step_ms: requests.clock_step_ms,
         }),
         status: match metadata.get("status").and_then(|status| status.strip_prefix("failed")) {
             Some(reason) => {

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use itertools::Itertools;
 use regex::Regex;
 use run_folder::RunFolder;
 use sha2::{Digest, Sha256};
@@ -61,8 +62,9 @@ impl Source {
         if !files.is_empty() {
             sources.push(Self { dir: dir.to_owned(), name, files });
         }
-        sources.extend(names.iter().filter_map(|file| {
-            let stem = stem(file)?;
+        // `gzip --keep` leaves a log next to its compressed copy.
+        sources.extend(names.iter().unique_by(|file| decompressed(file)).filter_map(|file| {
+            let stem = stem(decompressed(file))?;
             let label = stem.strip_prefix("latency_").filter(|label| *label != AVERAGES);
             let label = label.or((stem == WAL_LOG).then_some(WAL_LOG))?.to_owned();
             Some(Self { dir: dir.to_owned(), name: label, files: vec![("latency.log", file.clone())] })

@@ -7,13 +7,15 @@ use std::rc::Rc;
 use super::header::{Column, Role};
 use super::number::{DecimalMark, Time, Unit, is_number};
 use super::table::{RowError, Table};
-use super::words::{self, StatusColumn, is_among};
+use super::words::{self, Report, StatusColumn, is_among};
 use crate::{Error, Result};
 
 /// Fewer rows have no meaningful rate or trend.
 pub(super) const ROWS_MIN: usize = 20;
 /// Limit on the distinct cells that are kept of a column.
 const WORDS_MAX: usize = 100;
+/// Stands for any further cell. In a status, these are error messages.
+const UNLISTED: u8 = u8::MAX;
 
 /// The numbers of a column.
 #[derive(Debug, Clone, Default)]
@@ -34,8 +36,10 @@ pub(super) struct Series {
     /// Whether it moves forward as a clock does, which concurrent requests log a little out of order. It may begin
     /// again for each client.
     pub(super) rises: bool,
-    /// Whether it rises throughout, unlike a latency that a fault raises.
+    /// Whether it rises throughout, or within the lines of each client, unlike a latency that a fault raises.
     pub(super) counts_up: bool,
+    /// Whether it hardly ever differs from the row above, like a setting and unlike a measurement.
+    pub(super) is_constant: bool,
 }
 
 impl Series {
@@ -57,9 +61,12 @@ impl Series {
             return self;
         }
         let rises_overall = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
-        self.rises = rises_overall || share(&valid, 1, f64::lt) >= 0.95;
+        let rises_in_blocks = share(&valid, 1, f64::lt) >= 0.95;
+        self.rises = rises_overall || rises_in_blocks;
         let lag = self.count.div_ceil(ROWS_MIN);
-        self.counts_up = rises_overall && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5;
+        self.counts_up = rises_in_blocks
+            || (rises_overall && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5);
+        self.is_constant = self.count >= ROWS_MIN && share(&valid, 1, f64::eq) >= 0.95;
         let stray = if self.count < ROWS_MIN { 0 } else { self.count.div_ceil(100) };
         let zeros = valid.iter().filter(|value| **value == 0.0).count();
         let last = self.count - 1;
@@ -84,10 +91,14 @@ impl Series {
         self.count > 0 && (self.rises || self.epoch_unit().is_some())
     }
 
+    /// Whether each value exceeds the one before it by the same amount.
+    pub(super) fn has_equal_steps(&self) -> bool {
+        let mut steps = self.values.windows(2).map(|pair| pair[1] - pair[0]);
+        steps.next().is_some_and(|first| first > 0.0 && steps.all(|step| step == first))
+    }
+
     pub(super) fn has_row_numbers(&self) -> bool {
-        self.count > 2
-            && [0.0, 1.0].contains(&self.values[0])
-            && self.values.windows(2).all(|pair| pair[1] == pair[0] + 1.0)
+        self.count > 2 && matches!(self.values[..], [0.0, 1.0, ..] | [1.0, 2.0, ..]) && self.has_equal_steps()
     }
 }
 
@@ -103,36 +114,46 @@ fn share(values: &[f64], lag: usize, holds: fn(&f64, &f64) -> bool) -> f64 {
 pub(super) struct Profile<'a> {
     pub(super) column: &'a Column,
     pub(super) series: Rc<Series>,
-    /// How often each cell occurs, unless the column has times or latencies.
-    pub(super) words: BTreeMap<String, usize>,
-    /// How often a cell differs from the one above it.
-    changes: usize,
-    previous: String,
+    /// Each different cell with its number, unless the column has times or latencies.
+    pub(super) words: BTreeMap<String, u8>,
+    /// For each row, the number of its word, or else [`UNLISTED`].
+    word_of_row: Vec<u8>,
 }
 
 impl<'a> Profile<'a> {
     fn new(column: &'a Column) -> Self {
-        Self { column, series: Rc::default(), words: BTreeMap::new(), changes: 0, previous: String::new() }
+        Self { column, series: Rc::default(), words: BTreeMap::new(), word_of_row: Vec::new() }
     }
 
     fn add_word(&mut self, cell: &str) {
-        if let Some(count) = self.words.get_mut(cell) {
-            *count += 1;
-        } else if self.words.len() < WORDS_MAX {
-            self.words.insert(cell.to_owned(), 1);
-        }
-        if cell != self.previous {
-            self.changes += 1;
-            cell.clone_into(&mut self.previous);
+        let number = self.words.get(cell).copied().unwrap_or_else(|| self.list_word(cell));
+        self.word_of_row.push(number);
+    }
+
+    fn list_word(&mut self, cell: &str) -> u8 {
+        // A column has few words for a success, but the first of them may follow many different errors.
+        let is_wanted = self.has_all_words() || (cell.len() <= 12 && StatusColumn::Error.is_failure(cell) == Ok(false));
+        match u8::try_from(self.words.len()) {
+            Ok(number) if is_wanted && number < UNLISTED => *self.words.entry(cell.to_owned()).or_insert(number),
+            _ => UNLISTED,
         }
     }
 
-    /// Returns the number of failures if the column is of this type; `None` if it cannot be.
-    pub(super) fn count_failures(&self, status: StatusColumn) -> Option<usize> {
-        self.words.iter().map(|(word, count)| Some(usize::from(status.is_failure(word).ok()?) * count)).sum()
+    /// Returns what each row says if the column is of this type.
+    pub(super) fn reports(&self, status: StatusColumn) -> Vec<Report> {
+        let mut by_word = [Report::Failure; 256];
+        for (word, number) in &self.words {
+            by_word[usize::from(*number)] = status.report(word);
+        }
+        self.word_of_row.iter().map(|number| by_word[usize::from(*number)]).collect()
     }
 
-    /// Whether it has so few different cells that all were counted.
+    /// Whether all its cells have a meaning if the column is of this type.
+    pub(super) fn fits(&self, status: StatusColumn) -> bool {
+        self.words.keys().all(|word| status.is_failure(word).is_ok())
+    }
+
+    /// Whether it has so few different cells that all were listed.
     pub(super) fn has_all_words(&self) -> bool {
         self.words.len() < WORDS_MAX
     }
@@ -144,16 +165,27 @@ impl<'a> Profile<'a> {
     /// Whether it has words or HTTP codes for successes or failures.
     pub(super) fn has_outcomes(&self) -> bool {
         let mut cells = self.words.keys();
-        let has_codes = self.has_word("200 503") && self.count_failures(StatusColumn::Success) > Some(0);
+        let has_codes = self.has_word("200 503")
+            && self.fits(StatusColumn::Success)
+            && cells.clone().any(|cell| StatusColumn::Success.report(cell) == Report::Failure);
         let has_errors = self.words.contains_key("") && cells.clone().any(|cell| words::mentions_failure(cell));
         has_codes || has_errors || self.has_word("ok success") || cells.any(|cell| words::names_failure(cell))
     }
 
+    /// Whether it has two truth values.
+    pub(super) fn is_boolean(&self) -> bool {
+        self.words.len() > 1 && self.words.keys().all(|word| is_among(&word.to_lowercase(), "0 1 false true no yes"))
+    }
+
     /// Whether it has two truth values, or mostly 0 as exit codes do.
     pub(super) fn has_flags(&self) -> bool {
-        let is_mostly_zero = self.words.get("0").is_some_and(|zeros| 2 * zeros > self.words.values().sum());
-        let is_boolean = self.words.keys().all(|word| is_among(&word.to_lowercase(), "0 1 false true no yes"));
-        (2..WORDS_MAX).contains(&self.words.len()) && (is_boolean || is_mostly_zero)
+        let zeros = self.words.get("0").map_or(0, |zero| self.word_of_row.iter().filter(|word| *word == zero).count());
+        self.is_boolean() || ((2..WORDS_MAX).contains(&self.words.len()) && 2 * zeros > self.word_of_row.len())
+    }
+
+    /// Whether its name or its cells could say which requests failed.
+    pub(super) fn may_be_status(&self) -> bool {
+        matches!(self.column.role, Role::Status(_)) || self.has_outcomes() || self.has_flags()
     }
 
     /// Whether most of its cells differ, as times do in any order.
@@ -161,15 +193,10 @@ impl<'a> Profile<'a> {
         self.series.count > 0 && 2 * self.words.len() > self.series.count.min(WORDS_MAX)
     }
 
-    /// Whether its values take turns, as the numbers of two clients do.
-    pub(super) fn alternates(&self) -> bool {
-        3 * self.changes > self.words.values().sum()
-    }
-
     /// Returns the types of status that fit all its cells.
     pub(super) fn status_types(&self) -> Vec<StatusColumn> {
         let has_numbers = self.words.keys().all(|word| is_number(word));
-        let fitting: &[StatusColumn] = if !self.has_flags() && self.count_failures(StatusColumn::Status).is_some() {
+        let fitting: &[StatusColumn] = if !self.has_flags() && self.fits(StatusColumn::Status) {
             &[StatusColumn::Status]
         } else if has_numbers && self.has_word("200") {
             &[StatusColumn::Success]
@@ -183,7 +210,7 @@ impl<'a> Profile<'a> {
         } else {
             &[]
         };
-        fitting.iter().copied().filter(|status| self.count_failures(*status).is_some()).collect()
+        fitting.iter().copied().filter(|status| self.fits(*status)).collect()
     }
 }
 
@@ -192,25 +219,23 @@ pub(super) fn survey<'a>(table: &'a Table, path: &Path) -> Result<Vec<Profile<'a
     let mut profiles: Vec<Profile<'_>> = table.columns.iter().map(Profile::new).collect();
     let mut numbers = vec![Series { resolution: f64::INFINITY, ..Series::default() }; profiles.len()];
     let time = table.columns.iter().find(|column| column.is_time());
-    let has_latency = table.columns.iter().any(|column| column.role == Role::Latency && column.stem != "elapsed");
-    let is_named = table.layout.has_header() && time.is_some() && has_latency;
     let mut rows = table.layout.rows(path)?;
     while let Some(row) = rows.next()? {
         let cells = match table.align(&row) {
             Ok(cells) if *cells != table.layout.names => cells,
-            Err(RowError::Ambiguous(problem)) if row.line.is_ended => {
-                return Err(Error::import(path, format!("line {} {problem}", row.line.number)));
+            Err(RowError::Ambiguous(problem)) if row.is_ended => {
+                return Err(Error::import(path, format!("line {} {problem}", row.number)));
             }
             _ => continue,
         };
-        let is_complete = row.line.is_ended && time.is_none_or(|time| is_number(time.cell(&cells)));
+        let is_complete = row.is_ended && time.is_none_or(|time| is_number(time.cell(&cells)));
         for (profile, series) in profiles.iter_mut().zip(&mut numbers) {
             let Column { role, index, .. } = *profile.column;
             let cell = profile.column.cell(&cells);
-            if matches!(role, Role::Latency | Role::Time(_) | Role::Rate) || (role == Role::Unknown && !is_named) {
+            if matches!(role, Role::Latency | Role::Time(_) | Role::Rate | Role::Unknown) {
                 series.add(profile.column, cell, table.marks[index].unwrap_or(DecimalMark::Point));
             }
-            if is_complete && matches!(role, Role::Status(_) | Role::Operation | Role::Unknown) {
+            if is_complete && matches!(role, Role::Status(_) | Role::Operation | Role::Average | Role::Unknown) {
                 profile.add_word(cell);
             }
         }

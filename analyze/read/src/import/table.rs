@@ -26,29 +26,63 @@ pub(super) struct Table {
     pub(super) columns: Vec<Column>,
     /// For each column; `None` if no cell shows it.
     pub(super) marks: Vec<Option<DecimalMark>>,
-    /// Whether a column without a name could also be the decimals of the one before it.
-    pub(super) may_have_decimals: bool,
+    /// The value of `--decimal` that selects this table, if the rows fit another one too.
+    pub(super) distinguishing_mark: Option<DecimalMark>,
     stated_mark: Option<DecimalMark>,
     /// How many numbers in a row are split by a decimal comma: none, the latency as in `1700000000000,7,93`, or both.
     split_numbers: usize,
 }
 
 impl Table {
-    /// `rows` must not be empty.
-    pub(super) fn new(
-        layout: Layout,
+    /// Returns each way to divide the rows into columns. `rows` must not be empty.
+    pub(super) fn list(
+        layout: &Layout,
         rows: &[Row],
-        has_script_name: bool,
+        options: &Options,
+        notes: &mut Vec<String>,
+    ) -> Result<Vec<Self>, String> {
+        let stated_mark = options.decimal;
+        if layout.has_header() {
+            return Ok(vec![Self::new(layout, header::parse(&layout.names), stated_mark, rows, options, notes)?]);
+        }
+        let last_stated = options.columns.iter().flat_map(|meaning| meaning.column.parse().ok()).max().unwrap_or(0);
+        let count = count_columns(rows, last_stated);
+        let may_be_pair = layout.delimiter == Some(',') && (3..=4).contains(&count) && last_stated <= 2;
+        let divisions = match stated_mark {
+            Some(DecimalMark::Comma) if may_be_pair => vec![(2, stated_mark)],
+            None if may_be_pair && is_usual(rows, may_have_fractions) && rows.iter().any(ends_above_zero) => {
+                vec![(count, Some(DecimalMark::Point)), (2, Some(DecimalMark::Comma))]
+            }
+            _ => vec![(count, stated_mark)],
+        };
+        let has_rival = divisions.len() > 1;
+        let mut tables = Vec::new();
+        for (count, mark) in divisions {
+            let mut table = Self::new(layout, number_columns(count, rows), mark, rows, options, notes)?;
+            if has_rival {
+                table.distinguishing_mark = mark;
+            }
+            tables.push(table);
+        }
+        Ok(tables)
+    }
+
+    fn new(
+        layout: &Layout,
+        columns: Vec<Column>,
+        stated_mark: Option<DecimalMark>,
+        rows: &[Row],
         options: &Options,
         notes: &mut Vec<String>,
     ) -> Result<Self, String> {
-        let columns = header::parse(&layout.names);
-        let stated_mark = options.decimal;
-        let mut table =
-            Self { layout, columns, marks: Vec::new(), may_have_decimals: false, stated_mark, split_numbers: 0 };
-        if !table.layout.has_header() {
-            table.number_columns(rows, has_script_name, options);
-        }
+        let mut table = Self {
+            layout: layout.clone(),
+            columns,
+            marks: Vec::new(),
+            distinguishing_mark: None,
+            stated_mark,
+            split_numbers: 0,
+        };
         find_operations(&mut table.columns, &rows[0].cells);
         let mut meanings = options.columns.iter();
         if let Some(absent) = meanings.find(|meaning| !table.columns.iter().any(|column| meaning.matches(column))) {
@@ -67,38 +101,7 @@ impl Table {
     }
 
     fn allows_split(&self) -> bool {
-        self.layout.delimiter == ',' && self.stated_mark != Some(DecimalMark::Point)
-    }
-
-    /// Creates the columns of a log without a header. The older scripts' forms get their roles.
-    fn number_columns(&mut self, rows: &[Row], has_script_name: bool, options: &Options) {
-        let mut widths: Vec<usize> = rows.iter().map(|row| row.width).collect();
-        widths.sort_unstable();
-        let width = widths[(widths.len() - 1) / 2];
-        let count = rows.iter().filter(|row| row.width == width).map(|row| row.cells.len()).max().unwrap_or(0);
-        let stated = options.columns.iter().flat_map(|meaning| meaning.column.parse().ok()).max().unwrap_or(0);
-        let mut count = count.max(stated.min(count + 1));
-        let has_fractions = is_usual(rows, may_have_fractions);
-        if self.allows_split()
-            && (3..=4).contains(&count)
-            && stated <= 2
-            && (has_fractions || self.stated_mark.is_some())
-        {
-            // Decimals are missing from whole numbers, or begin with 0. The scripts' logs have no third column.
-            let is_ragged = 20 * rows.iter().filter(|row| row.cells.len() < count).count() > rows.len();
-            let has_zeros = rows.iter().flat_map(|row| &row.cells).any(|cell| cell.len() > 1 && cell.starts_with('0'));
-            let last_cells: BTreeSet<_> = rows.iter().filter_map(|row| row.cells.last()).collect();
-            if self.stated_mark.is_some() || is_ragged || has_zeros || (has_script_name && last_cells.len() >= 10) {
-                count = 2;
-            }
-            self.may_have_decimals = count > 2;
-        }
-        let meanings: &[&str] = match count {
-            1 => &["latency"],
-            2 if is_usual(rows, |cells| cells.iter().all(|cell| is_number(cell))) => &["time", "latency"],
-            _ => &[],
-        };
-        self.columns = (0..count).map(|index| Column::new(index, "", meanings.get(index).unwrap_or(&""))).collect();
+        self.layout.delimiter == Some(',') && self.stated_mark != Some(DecimalMark::Point)
     }
 
     fn latency(&self) -> Option<&Column> {
@@ -130,12 +133,24 @@ impl Table {
         // A program that separates the thousands of timestamps does so for latencies too.
         let mut time_cells = times.flat_map(|column| rows.iter().map(|cells| column.cell(cells)));
         let grouped = time_cells.find(|cell| cell.matches(['.', ',']).count() > 1).and_then(DecimalMark::proven_by);
-        let latency_mark = self.stated_mark.or_else(|| decimal_mark(self.latency()?, &rows));
+        let latency_mark = self.stated_mark.or_else(|| self.decimal_mark(self.latency()?, &rows));
         for column in &self.columns {
-            let own = decimal_mark(column, &rows);
+            let own = self.decimal_mark(column, &rows);
             let mark = if column.is_time() { own.or(latency_mark) } else { self.stated_mark.or(own) };
             self.marks.push(mark.or(grouped));
         }
+    }
+
+    /// Returns the decimal mark that a cell proves, or else the delimiter's usual mark if all numbers of a column have it.
+    /// A point is usual with any delimiter, and a comma with semicolons.
+    fn decimal_mark(&self, column: &Column, rows: &[Cow<'_, [String]>]) -> Option<DecimalMark> {
+        let cells: Vec<&str> = rows.iter().map(|cells| column.cell(cells)).filter(|cell| is_number(cell)).collect();
+        cells.first()?;
+        let has_decimal_commas = self.layout.delimiter == Some(';') || self.split_numbers > 0;
+        let usual: &[DecimalMark] =
+            if has_decimal_commas { &[DecimalMark::Point, DecimalMark::Comma] } else { &[DecimalMark::Point] };
+        let common = usual.iter().copied().find(|mark| cells.iter().all(|cell| cell.contains(mark.character())));
+        cells.iter().find_map(|cell| DecimalMark::proven_by(cell)).or(common)
     }
 
     /// Whether a row that could be read has more or fewer cells than the header, so that they may have shifted.
@@ -146,6 +161,9 @@ impl Table {
 
     /// Returns a row's cells in the positions of their columns.
     pub(super) fn align<'a>(&self, row: &'a Row) -> Result<Cow<'a, [String]>, RowError> {
+        if let Some(defect) = row.defect {
+            return Err(RowError::Malformed(defect.to_owned()));
+        }
         let mut cells = Cow::from(&row.cells);
         if row.width <= self.layout.width && cells.len() <= self.columns.len() {
             return Ok(cells);
@@ -169,7 +187,7 @@ impl Table {
         if cells.len() > self.columns.len() {
             return Err(RowError::Malformed("has too many columns".to_owned()));
         }
-        if may_be_shifted && self.split_numbers == 0 && self.stated_mark.is_none() && self.layout.delimiter == ',' {
+        if may_be_shifted && self.split_numbers == 0 && self.stated_mark.is_none() && self.allows_split() {
             return Err(RowError::Ambiguous(String::from(
                 "has more cells than the header, so a comma may have shifted them\n\
                  hint: quote cells with commas, or use --decimal comma; if the lines only end in a comma, use --decimal point",
@@ -179,11 +197,30 @@ impl Table {
     }
 }
 
+/// Counts the columns of a log without a header. `--column` may name one more, whose first cells are all empty.
+fn count_columns(rows: &[Row], last_stated: usize) -> usize {
+    let mut widths: Vec<usize> = rows.iter().map(|row| row.width).collect();
+    widths.sort_unstable();
+    let width = widths[(widths.len() - 1) / 2];
+    let count = rows.iter().filter(|row| row.width == width).map(|row| row.cells.len()).max().unwrap_or(0);
+    count.max(last_stated.min(count + 1))
+}
+
+/// Creates the columns of a log without a header. The older scripts' forms get their roles.
+fn number_columns(count: usize, rows: &[Row]) -> Vec<Column> {
+    let meanings: &[&str] = match count {
+        1 => &["latency"],
+        2 if is_usual(rows, |cells| cells.iter().all(|cell| is_number(cell))) => &["time", "latency"],
+        _ => &[],
+    };
+    (0..count).map(|index| Column::new(index, "", meanings.get(index).unwrap_or(&""))).collect()
+}
+
 /// Settles the names that only may mean a kind of request: `op` may also number the rows, and `type` may be anything.
 fn find_operations(columns: &mut [Column], first_row: &[String]) {
     for column in columns.iter_mut() {
         if column.role == Role::Operation && is_number(column.cell(first_row)) {
-            column.role = Role::Identifier;
+            column.role = Role::Attribute;
         }
     }
     if columns.iter().all(|column| column.role != Role::Operation) {
@@ -203,17 +240,12 @@ fn is_usual(rows: &[Row], condition: impl Fn(&[String]) -> bool) -> bool {
     2 * rows.iter().filter(|row| condition(&row.cells)).count() > rows.len()
 }
 
-/// Whether a row could be a time and a latency with decimal commas. Nine digits are more likely a second time.
-fn may_have_fractions(cells: &[String]) -> bool {
-    cells.iter().all(|cell| !cell.contains('.'))
-        && cells.iter().skip(1).all(|cell| cell.len() < 9 && cell.parse::<u64>().is_ok())
+fn ends_above_zero(row: &Row) -> bool {
+    row.cells.last().is_some_and(|cell| cell.bytes().any(|digit| digit != b'0'))
 }
 
-/// Returns the decimal mark that a cell proves, or that all numbers of a column have.
-fn decimal_mark(column: &Column, rows: &[Cow<'_, [String]>]) -> Option<DecimalMark> {
-    let cells: Vec<&str> = rows.iter().map(|cells| column.cell(cells)).filter(|cell| is_number(cell)).collect();
-    cells.first()?;
-    let marks = [DecimalMark::Point, DecimalMark::Comma];
-    let common = marks.into_iter().find(|mark| cells.iter().all(|cell| cell.contains(mark.character())));
-    cells.iter().find_map(|cell| DecimalMark::proven_by(cell)).or(common)
+/// Whether a row could be a time and a latency with decimal commas. Nine digits are more likely a second time.
+fn may_have_fractions(cells: &[String]) -> bool {
+    cells.iter().all(|cell| is_number(cell) && !cell.contains('.'))
+        && cells.iter().skip(1).all(|cell| cell.len() < 9 && cell.parse::<u64>().is_ok())
 }

@@ -16,15 +16,16 @@ const LINES_MAX: usize = 10_000;
 /// Names of the values that are used.
 const NAMES: &str = "bench_node command concurrency duration elapsed_ms ended_unix_ns endpoints etcd_version failed_ops fault \
                      fault_value follower inject_at inject_for label leader max_ms mode nodes p50_ms p95_ms p99_ms run seed \
-                     started_unix_ns status target throughput_ops_per_s timestamp total_ops warm_up";
+                     started_unix_ns status target throughput_ops_per_s timestamp total_duration total_ops warm_up";
 /// Other names in the scripts for the same values.
-const OTHER_NAMES: [(&str, &[&str]); 12] = [
+const OTHER_NAMES: [(&str, &[&str]); 13] = [
     ("bench_node", &["benchmark_node"]),
     ("concurrency", &["parallelism"]),
     ("duration", &["duration_s"]),
     ("elapsed_ms", &["elapsed (ms)", "elapsed ms"]),
     ("fault_value", &["delay"]),
     ("inject_at", &["inject_at_s"]),
+    ("inject_for", &["fault_duration"]),
     ("max_ms", &["max", "pmax", "pmax_ms", "latency max"]),
     ("p50_ms", &["p50", "latency median (p50)"]),
     ("p95_ms", &["p95", "latency 95th percentile"]),
@@ -69,6 +70,7 @@ impl Pairs {
                     .push(format!("{name}: conflicting values for {typed} ({known} and {value}); using the first"));
             }
         }
+        pairs.center_fault();
         if !unknown.is_empty() {
             let keys = unknown.join(", ");
             pairs.notes.push(format!("{name}: ignored unknown keys: {keys}"));
@@ -78,6 +80,14 @@ impl Pairs {
             pairs.notes.push(format!("{name}: {line} {} {have} no key=value pair", without_value.join(", ")));
         }
         Ok(pairs)
+    }
+
+    /// A variant of the slow-leader script puts its fault in the middle of `total_duration`, in whole seconds.
+    fn center_fault(&mut self) {
+        if let (Some(total_s), Some(fault_s)) = (self.seconds("total_duration"), self.seconds("inject_for")) {
+            let start_s = ((total_s - fault_s) / 2.0).trunc();
+            self.values.entry("inject_at".to_owned()).or_insert_with(|| start_s.to_string());
+        }
     }
 
     /// Returns a value; `None` for an empty one and for `none`.
@@ -101,7 +111,7 @@ impl Pairs {
         self.get("command").or_else(|| self.get("mode"))
     }
 
-    /// Whether one of the two public scripts wrote it; their faults last until the last put.
+    /// Whether one of the public scripts wrote it; their faults last until the last put at most.
     pub(super) fn is_of_script(&self) -> bool {
         !self.is_recorded() && self.get("fault_value").is_some()
     }

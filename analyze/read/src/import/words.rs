@@ -1,5 +1,9 @@
 //! Parses the words in a log's columns of status, kind and phase. An unknown word is an error, never a success.
 
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use http::StatusCode;
 use run_folder::operation::Kind;
 
 use super::operations::LoggedPhase;
@@ -7,7 +11,7 @@ use super::operations::LoggedPhase;
 const SUCCESS: &str = "ok pass passed succeeded success successful true yes";
 const FAILURE: &str = "aborted canceled cancelled deadline err error fail failed failure false ko no refused timed \
                        timeout unavailable unknown unsent";
-const NO_ERROR: &str = "0 200_ok false n n_a na nan nil no no_error noerror none null ok success undefined";
+const NO_ERROR: &str = "0 false n n_a na nan nil no no_error noerror none null ok success undefined";
 const KINDS: [(Kind, &str); 6] = [
     (Kind::Put, "insert put set update write"),
     (Kind::Get, "get range read"),
@@ -16,6 +20,18 @@ const KINDS: [(Kind, &str); 6] = [
     (Kind::Delete, "del delete"),
     (Kind::List, "list scan"),
 ];
+
+/// The HTTP status for each of its spellings in snake case, such as `no_content` and `204_no_content`.
+static HTTP_STATUSES: LazyLock<HashMap<String, i64>> = LazyLock::new(|| {
+    let mut statuses = HashMap::new();
+    for code in 200..600 {
+        if let Some(reason) = StatusCode::from_u16(code).ok().and_then(|status| status.canonical_reason()) {
+            statuses.insert(snake_case(reason), i64::from(code));
+            statuses.insert(snake_case(&format!("{code} {reason}")), i64::from(code));
+        }
+    }
+    statuses
+});
 
 /// How a column says whether a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +48,44 @@ pub(super) enum StatusColumn {
     Error,
 }
 
+/// What a cell says about its request. Of several columns' reports, the greatest counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Report {
+    /// An empty cell that should have a value.
+    Blank,
+    /// An empty cell in a column of errors. A request can also fail without a message.
+    NoError,
+    /// A number such as HTTP's 302.
+    UnknownCode,
+    Success,
+    /// It may name an error that the other columns do not show.
+    UnknownWord,
+    Failure,
+}
+
+impl Report {
+    /// Returns whether the request failed, if this tells.
+    pub(super) fn is_failure(self) -> Option<bool> {
+        match self {
+            Self::Failure => Some(true),
+            Self::Success | Self::NoError => Some(false),
+            Self::Blank | Self::UnknownCode | Self::UnknownWord => None,
+        }
+    }
+}
+
 impl StatusColumn {
+    pub(super) fn report(self, cell: &str) -> Report {
+        match self.is_failure(cell) {
+            Ok(true) => Report::Failure,
+            Ok(false) if cell.is_empty() => Report::NoError,
+            Ok(false) => Report::Success,
+            Err(_) if cell.is_empty() => Report::Blank,
+            Err(_) if cell.parse::<i64>().is_ok() => Report::UnknownCode,
+            Err(_) => Report::UnknownWord,
+        }
+    }
+
     pub(super) fn from_name(name: &str) -> Option<Self> {
         let names = [
             (Self::Status, "code http_code http_status outcome response_code result status status_code"),
@@ -59,7 +112,12 @@ impl StatusColumn {
     pub(super) fn is_failure(self, cell: &str) -> Result<bool, &'static str> {
         let word = snake_case(cell);
         // pandas saves whole numbers as `0.0`.
-        match (self, cell.strip_suffix(".0").unwrap_or(cell).parse::<i64>()) {
+        let number = cell.strip_suffix(".0").unwrap_or(cell).parse::<i64>();
+        let code = match HTTP_STATUSES.get(&word) {
+            Some(code) if self != Self::ExitCode => Ok(*code),
+            _ => number,
+        };
+        match (self, code) {
             (Self::Error, Ok(200..300)) => Ok(false),
             (Self::Error | Self::ExitCode, Ok(code)) => Ok(code != 0),
             (Self::Error, _) => Ok(!(cell.chars().all(|c| "-[]{}".contains(c)) || is_among(&word, NO_ERROR))),
@@ -71,7 +129,9 @@ impl StatusColumn {
             (Self::Status, Ok(code @ (200..300 | 400..600))) => Ok(code >= 400),
             (Self::Status, Ok(_)) => Err("use --column to call it exit_code if 0 is a success, or success if 1 is"),
             _ if is_among(&word, SUCCESS) => Ok(false),
-            _ if !word.starts_with("no_err") && word.split('_').any(|part| is_among(part, FAILURE)) => Ok(true),
+            // `no` begins both `no leader` and `no change`.
+            _ if word.starts_with("no_") => Err("write ok or failed in that column"),
+            _ if mentions_failure(cell) => Ok(true),
             _ => Err("write ok or failed in that column"),
         }
     }

@@ -26,7 +26,8 @@ pub fn phases(run: &Listed, end_ns: i64) -> Phases {
         FaultEvent { applied_ns, cleared_ns, ..fault.clone() }
     };
     let faults: Vec<FaultEvent> = run.faults.iter().map(asked).collect();
-    let phases = Phases::derive(&faults, warm_up_ms, end_ns).with_guard(GUARD_NS);
+    let step = run.manifest.clock_step();
+    let phases = Phases::derive(&faults, warm_up_ms, end_ns).with_clock_step(step).with_guard(step.round_up(GUARD_NS));
     let is_whole_run = phases.window().is_some_and(|window| window.from_ns <= START_UP_NS && window.to_ns >= end_ns);
     if is_whole_run { phases.without_before() } else { phases }
 }
@@ -49,6 +50,19 @@ pub(crate) fn note<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Option<Str
              not measured, and are assumed to be accurate to 0.5 s. Leader changes are unknown"
         )
     })
+}
+
+/// Names the runs whose logs have a coarse clock, and says what that hides.
+pub(crate) fn describe_coarse_clocks(runs: &[&Listed]) -> Option<String> {
+    let step_ns = runs.iter().map(|run| run.manifest.clock_step().ns()).max().filter(|ns| *ns > 0)?;
+    let coarse = runs.iter().filter(|run| run.manifest.clock_step().ns() > 0);
+    let names: Vec<&str> = coarse.map(|run| run.run.as_str()).collect();
+    Some(format!(
+        "the times in {} advance in steps of {} s. A gap or a recovery as short as one step cannot be seen, and is shown \
+         as 0; longer ones and the fault's edges are only exact to a step",
+        enumerate(&names, NAMED_MAX),
+        step_ns as f64 / 1e9
+    ))
 }
 
 /// Something that a table or plot needs, and that an imported run may lack.

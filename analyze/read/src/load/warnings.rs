@@ -61,6 +61,7 @@ fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message
             describe_distortion(&runs, |run| run.manifest.may_be_starts().map(str::to_owned)),
         ),
         (IMPORTED, imported::note(runs.iter().copied())),
+        ("a log's coarse clock hides short gaps and recoveries", imported::describe_coarse_clocks(&runs)),
         (
             "failed requests were not fully measured",
             describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),

@@ -110,7 +110,7 @@ impl<'a> Unpacker<'a> {
 
     fn read_tar(&mut self, reader: &mut dyn Read, layers: usize) -> Result<(), ReadError> {
         let archive = self.input.summary().path.clone();
-        for entry in tar::Archive::new(reader).entries()? {
+        for entry in tar::Archive::new(&mut *reader).entries()? {
             // The library's message may quote the content.
             let mut entry = entry.map_err(|_| damaged())?;
             self.check_size(entry.size())?;
@@ -121,7 +121,9 @@ impl<'a> Unpacker<'a> {
                 self.add_file(&path, |this| this.read_stream(&mut entry, layers)).map_err(ReadError::Fatal)?;
             }
         }
-        Ok(())
+        // The checksum of a compressed archive follows its last entry.
+        let rest_bytes = io::copy(&mut reader.take(self.remaining_bytes), &mut io::sink()).map_err(|_| damaged())?;
+        self.check_size(rest_bytes)
     }
 
     fn read_zip(&mut self, reader: impl Read + Seek, layers: usize) -> Result<(), ReadError> {

@@ -1,6 +1,7 @@
 //! Members that their peers could not reach. One that kept running meanwhile was cut off; one that fell silent was paused.
 
 use itertools::Itertools;
+use telemetry::failure::Failure;
 use telemetry::log::EventKind;
 use telemetry::metrics::Metric;
 use telemetry::time::SECOND;
@@ -89,6 +90,8 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
     let reconnected = cluster.marks(&[EventKind::PeerConnected], Span::new(span.end_ns, span.end_ns + GAP_NS));
     let end_ns = reconnected.iter().map(|mark| mark.span.end_ns).min().unwrap_or(span.end_ns);
     let episode = Span::new(span.start_ns, end_ns);
+    let is_lost_for_good =
+        cluster.marks(&[EventKind::PeerConnected], Span::new(span.start_ns, span.end_ns + GAP_NS)).is_empty();
     let mut observation = Observation::new(Some(member.index), Cause::Network, Some(episode), episode.seconds() + 5.0);
     let by_link = by_key(complaints.iter().map(|complaint| ((complaint.mark.owner, complaint.about), complaint.mark)));
     for ((owner, about), marks) in &by_link {
@@ -158,12 +161,19 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
     } else {
         if complaints.iter().all(|complaint| complaint.mark.kind == EventKind::PeerSilent) {
             observation.cause = Cause::Unknown;
+        } else if is_lost_for_good {
+            observation.cause = Cause::Failure(Failure::MemberUnreachable);
         }
         observation.open.push(format!(
-            "Whether {} was frozen, which looks like a network failure to its peers. Its own log would show that.",
+            "Whether {} was down, frozen or cut off. These look alike to its peers, and its own log would tell them apart.",
             member.label
         ));
         observation.first_step = Some(format!("Add the log of {} from that time.", member.label));
+    }
+    if is_lost_for_good && observation.cause != Cause::CpuOrPause {
+        observation
+            .open
+            .push(format!("Whether {} now has another address than the one in `etcdctl member list`.", member.label));
     }
     observation
 }

@@ -113,7 +113,7 @@ fn find_pauses(requests: &[Timing], has_all_failures: bool, faults: &[FaultEvent
         // The run ends with the log, and the gap must reach into it.
         pauses_ns.push(busy_until_ns.min(phases.end_ns() - 1)..fault_end_ns);
     }
-    pauses_ns.retain(|pause_ns| pause_ns.end - pause_ns.start > usual_ns);
+    pauses_ns.retain(|pause_ns| phases.clock_step().visible_ns(pause_ns.end - pause_ns.start) > usual_ns);
     pauses_ns
 }
 

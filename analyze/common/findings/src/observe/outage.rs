@@ -18,12 +18,15 @@ const WAIT_NS_MIN: i64 = 250_000_000;
 const CUT_OFF_NS_MIN: i64 = 1_000_000_000;
 
 /// Returns the times between consecutive acknowledgements from `from_ns` on. The first begins at the last acknowledgement
-/// before that. The last ends with the load at `end_ns`, because nothing was sent afterwards.
-pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, end_ns: i64) -> Vec<Range<i64>> {
+/// before that. The last ends with the load, because nothing was sent afterwards. A gap that the clock cannot show is empty.
+pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, phases: &Phases) -> Vec<Range<i64>> {
+    let end_ns = phases.end_ns();
+    let step = phases.clock_step();
     let first = acknowledged_ns.partition_point(|&at_ns| at_ns < from_ns);
     let mut start_ns = first.checked_sub(1).map_or(from_ns, |before| acknowledged_ns[before]);
     let during_load = acknowledged_ns[first..].iter().copied().take_while(|&at_ns| at_ns < end_ns);
-    during_load.chain([end_ns]).map(|at_ns| std::mem::replace(&mut start_ns, at_ns)..at_ns).collect()
+    let gaps_ns = during_load.chain([end_ns]).map(|at_ns| std::mem::replace(&mut start_ns, at_ns)..at_ns);
+    gaps_ns.map(|gap_ns| gap_ns.end - step.visible_ns(gap_ns.end - gap_ns.start)..gap_ns.end).collect()
 }
 
 /// Whether one of [`gaps`] is an outage that the end of the load cut off, so that its length is a lower bound. Every run
@@ -116,7 +119,7 @@ impl Writes {
             return Vec::new();
         }
         bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
-        gaps(&self.acknowledged_ns, window.from_ns, phases.end_ns())
+        gaps(&self.acknowledged_ns, window.from_ns, phases)
     }
 
     /// Adds the longest of these, unless writes were too rare. `elections_ns` are the times at which elections ended.

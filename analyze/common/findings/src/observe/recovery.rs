@@ -30,6 +30,8 @@ pub use members::caught_up;
 pub use other_clients::OtherRecoveries;
 pub use timeline::{Recovery, Timeline};
 
+use run_folder::phases::ClockStep;
+
 use crate::observe::{Observation, Observations, Quantity};
 
 /// A recovery that is censored at this share of the recording after the fault, or later, did not happen. An earlier
@@ -89,6 +91,15 @@ impl RecoveryTime {
     /// Creates a time that may have been cut off by the end of the recording.
     pub fn new(s: f64, is_lower_bound: bool) -> Self {
         if is_lower_bound { Self::Longer(s) } else { Self::Exactly(s) }
+    }
+
+    /// Returns 0 instead of an observed time that is too short for a coarse clock.
+    #[must_use]
+    pub fn visible(self, step: ClockStep) -> Self {
+        match self {
+            Self::Exactly(s) if step.ns() > 0 && step.visible_ns((s * 1e9) as i64) == 0 => Self::Exactly(0.0),
+            _ => self,
+        }
     }
 
     /// Returns the seconds, if the event was observed.

@@ -273,7 +273,7 @@ failures! {
         title: "an unresponsive member",
         signatures: ["no route to host", "network is unreachable", "cannot fetch cluster info from peer urls"],
         advice: "Check that the member's host is up, etcd is running, and no firewall blocks its ports 2379 and 2380: \
-                 nc -vz HOST PORT.",
+                 nc -vz HOST PORT. Also check that `etcdctl member list` has the host's current address.",
     }
     LeaderChanges {
         title: "an unstable leader",

@@ -74,11 +74,14 @@ impl<'a> Wrapper<'a> {
                 (program, rest) => (Some(first), program.strip_suffix(':')?, rest),
             },
         };
-        if host.is_some_and(|host| !is_name(host)) {
+        let program_name = program.split('[').next().unwrap_or_default();
+        // People blank the host before they share a log, as in `<host>` or `***`.
+        let is_syslog = program.ends_with(']') || (program_name == "etcd" && self.time.is_some());
+        if host.is_some_and(|host| !is_name(host)) && !is_syslog {
             return None;
         }
-        self.origin = self.origin.or(host);
-        self.program = program.split('[').next().unwrap_or_default();
+        self.origin = self.origin.or(host.filter(|host| is_name(host)));
+        self.program = program_name;
         // YAML has `etcd: "true"`.
         self.is_etcd = self.program == "etcd" && (program.ends_with(']') || host.is_some() && self.time.is_some());
         Some(rest)

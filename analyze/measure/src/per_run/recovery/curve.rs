@@ -36,9 +36,10 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResul
     let mut steps = Vec::new();
     if let Some((_, taken)) = all.last()
         && let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)
-        && let Some(level) = Level::before(&taken.timeline.acknowledged_ns, window.from_ns, rule)
+        && let Some(level) =
+            Level::before(&taken.timeline.acknowledged_ns, window.from_ns, facts.phases.clock_step(), rule)
     {
-        let step_ns = (level.bin_ns / STEPS_PER_BIN).max(1);
+        let step_ns = facts.phases.clock_step().round_up((level.bin_ns / STEPS_PER_BIN).max(1));
         // Steps are aligned to the fault's end, so that none contains it.
         let before = (window.to_ns - window.from_ns / 2).div_euclid(step_ns);
         let first_ns = window.to_ns - before * step_ns;

@@ -66,7 +66,7 @@ pub(in crate::per_run) fn since_injection(
     let taken = kinds(operations, KindDetail::Total, &[])?.pop().map(|(_, taken)| taken).unwrap_or_default();
     let acknowledged_ns = &taken.timeline.acknowledged_ns;
     let end_ns = facts.phases.end_ns();
-    let Some(level) = Level::before(acknowledged_ns, window.from_ns, rule) else {
+    let Some(level) = Level::before(acknowledged_ns, window.from_ns, facts.phases.clock_step(), rule) else {
         return Ok(SinceInjection::Unknown(Recovery::NO_BEFORE));
     };
     let bins: Vec<bool> = level.bins(acknowledged_ns, window.from_ns, end_ns).map(|ops| level.is_low(ops)).collect();
@@ -138,10 +138,11 @@ impl RunRecovery {
             .map(|slowest| slowest.time);
         let Some(window) = facts.phases.window() else { return };
         let acknowledged_ns = &taken.timeline.acknowledged_ns;
-        let level = Level::before(acknowledged_ns, window.from_ns, rule);
+        let level = Level::before(acknowledged_ns, window.from_ns, facts.phases.clock_step(), rule);
         self.gap(taken, window, &facts.phases, level.as_ref());
         if window.to_ns < end_ns {
-            self.first_write = taken.has_writes.then(|| first_write(taken, window.to_ns, end_ns));
+            self.first_write =
+                taken.has_writes.then(|| first_write(taken, window.to_ns, end_ns).visible(facts.phases.clock_step()));
         }
         let Some(level) = level else { return };
         self.under_50_s = Some(series::under_s(&level, acknowledged_ns, window.from_ns, end_ns, 0.5));
@@ -176,7 +177,7 @@ impl RunRecovery {
             return;
         }
         let written_ns: Vec<i64> = taken.written_ns.iter().map(|&(_, end_ns)| end_ns).collect();
-        let gaps = outage::gaps(&written_ns, window.from_ns, end_ns);
+        let gaps = outage::gaps(&written_ns, window.from_ns, phases);
         let Some(longest) = gaps.iter().max_by_key(|gap| gap.end - gap.start) else { return };
         self.longest_gap =
             Some(RecoveryTime::new(seconds(longest.end - longest.start), outage::is_cut_off(longest, end_ns)));

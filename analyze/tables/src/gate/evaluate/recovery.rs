@@ -42,6 +42,9 @@ pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
         let interval = finding.level_interval().map(|((low, high), kind)| ((low / divisor, high / divisor), kind));
         (level.value / divisor, interval)
     };
+    if quantity.unit() == Unit::Ms {
+        check_clocks(group, value, limit)?;
+    }
     // A repeat that was cut off may still exceed a maximum. `why_inexact` says so for a single run; among several, the
     // reader also needs to know which.
     let may_exceed = !cut_off.is_empty() && group.len() > 1 && op.is_upper();
@@ -53,6 +56,17 @@ pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
         doubt: doubt.or_else(|| may_exceed.then(|| describe_cut_off(quantity, &cut_off, group.len()))),
         why_inexact: "the recording ended too early".to_owned(),
     })
+}
+
+/// Refuses to judge a time that a log's coarse clock cannot tell from the limit.
+fn check_clocks(group: &[&RunAnalysis], value_s: f64, limit_s: f64) -> Reading<()> {
+    for step in group.iter().map(|run| run.info.phases.clock_step()).filter(|step| step.ns() > 0) {
+        if step.true_range_ns((value_s * 1e9) as i64).contains(&((limit_s * 1e9) as i64)) {
+            let step_s = step.ns() as f64 / 1e9;
+            return Err(format!("the log's times advance in steps of {step_s} s, which is too coarse for this limit"));
+        }
+    }
+    Ok(())
 }
 
 fn describe_cut_off(quantity: Quantity, names: &[&str], runs: usize) -> String {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use run_folder::phases::ClockStep;
 use stats::intervals::mean;
 use stats::median;
 
@@ -47,17 +48,18 @@ pub struct Level {
     hold_least: f64,
     /// The level is lost again when a period of that length has fewer operations.
     relapse_least: f64,
+    clock_step: ClockStep,
 }
 
 impl Level {
     /// Returns the level of acknowledged operations from time 0 to the fault's beginning; `None` without any.
-    pub fn before(acknowledged_ns: &[i64], from_ns: i64, rule: &Rule) -> Option<Self> {
+    pub fn before(acknowledged_ns: &[i64], from_ns: i64, clock_step: ClockStep, rule: &Rule) -> Option<Self> {
         let before = count(acknowledged_ns, 0, from_ns);
         if from_ns <= 0 || before == 0 {
             return None;
         }
         let mean_per_s = before as f64 / (from_ns as f64 / NS_PER_S);
-        let bin_ns = bin_ns(mean_per_s).min(from_ns);
+        let bin_ns = clock_step.round_up(bin_ns(mean_per_s)).min(from_ns);
         let mut counts = overlapping_counts(acknowledged_ns, from_ns, bin_ns);
         let has_stall = remove_stalls(&mut counts);
         let per_s = if has_stall { mean(&counts) * NS_PER_S / bin_ns as f64 } else { mean_per_s };
@@ -65,7 +67,7 @@ impl Level {
         let deviation = deviation(&counts).unwrap_or(per_bin.sqrt());
         let left_out = 1.0 - rule.share_percent / 100.0;
         let let_off = |ops: f64, noise: f64| (left_out * ops).max(noise).max(1.0).min(LET_OFF_MAX * ops);
-        let hold_ns = ((rule.hold_s * NS_PER_S) as i64).max(bin_ns);
+        let hold_ns = clock_step.round_up((rule.hold_s * NS_PER_S) as i64).max(bin_ns);
         let bins_held = hold_ns as f64 / bin_ns as f64;
         let held = per_bin * bins_held;
         Some(Self {
@@ -77,6 +79,7 @@ impl Level {
             hold_ns,
             hold_least: held - let_off(held, 2.0 * deviation * bins_held.sqrt()),
             relapse_least: held - let_off(held, (4.0 * deviation * bins_held.sqrt()).max(STANDSTILL * held)),
+            clock_step,
         })
     }
 
@@ -138,7 +141,8 @@ impl Level {
         let first = acknowledged_ns.partition_point(|&at_ns| at_ns < start_ns);
         let inside = acknowledged_ns[first..].iter().take_while(|&&at_ns| at_ns < start_ns + self.bin_ns);
         let missing = |(ops, at_ns): (usize, &i64)| self.per_s * (at_ns - start_ns) as f64 / NS_PER_S - ops as f64;
-        inside.enumerate().map(missing).all(|missing| missing <= self.let_off)
+        let per_step = self.per_s * self.clock_step.ns() as f64 / NS_PER_S;
+        inside.enumerate().map(missing).all(|missing| missing <= self.let_off + per_step)
     }
 
     /// Returns how long the level must be held.
@@ -259,7 +263,7 @@ mod tests {
         }
         let mut acknowledged_ns: Vec<i64> = responses.iter().map(|(due_ns, took_ns)| due_ns + took_ns).collect();
         acknowledged_ns.sort_unstable();
-        let level = Level::before(&acknowledged_ns, 10 * S, &Rule::default()).expect("a level");
+        let level = Level::before(&acknowledged_ns, 10 * S, ClockStep::default(), &Rule::default()).expect("a level");
         let window = Window { from_ns: 10 * S, to_ns: 20 * S };
         LatencyRecovery {
             responses: Responses(&responses),

@@ -74,7 +74,8 @@ impl Timeline {
         if window.from_ns <= 0 {
             return Err("nothing was recorded before the fault");
         }
-        let level = Level::before(&self.acknowledged_ns, window.from_ns, rule).ok_or(Recovery::NO_BEFORE)?;
+        let step = phases.clock_step();
+        let level = Level::before(&self.acknowledged_ns, window.from_ns, step, rule).ok_or(Recovery::NO_BEFORE)?;
         let hold_ns = level.hold_ns();
         if end_ns - window.to_ns < hold_ns {
             return Err("the run ended too soon after the fault");
@@ -82,8 +83,8 @@ impl Timeline {
         let since_fault_s = |time_ns: i64| (time_ns - window.to_ns) as f64 / 1e9;
         let responses = Responses(&self.responses);
         let latency = LatencyRecovery { responses, window, end_ns, bin_ns: level.bin_ns, hold_ns };
-        let median = latency.median();
-        let tail = latency.tail();
+        let median = latency.median().map(|time| time.visible(step));
+        let tail = latency.tail().map(|time| time.visible(step));
         let mut held = level.held_for_good(&self.acknowledged_ns, window.to_ns, end_ns);
         if rule.share_percent == SHARE_PERCENT
             && let Some(latency_s) = latency_recovery_s(median, tail)
@@ -100,7 +101,7 @@ impl Timeline {
         Ok(Recovery {
             pinned: pinned.collect(),
             throughput: match held {
-                Ok(at_ns) => RecoveryTime::Exactly(since_fault_s(at_ns)),
+                Ok(at_ns) => RecoveryTime::Exactly(since_fault_s(at_ns)).visible(step),
                 Err(since_ns) => RecoveryTime::Longer(since_fault_s(since_ns)),
             },
             until_ns: held.unwrap_or(end_ns),
