@@ -17,6 +17,7 @@ mod grouping;
 mod hidden_harm;
 mod import;
 mod import_own_logs;
+mod import_questions;
 mod import_real_logs;
 mod import_round_trip;
 mod import_times;

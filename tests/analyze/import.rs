@@ -350,3 +350,39 @@ fn other_commands_point_to_import() {
         }
     }
 }
+
+/// Returns 60 s of the scripts' `START,LATENCY`. Puts take 199 ms from second 20 to 40, and else 100 ms.
+fn slow_leader_log() -> String {
+    let latency_ms = |start_ms| if (20_000..40_000).contains(&start_ms) { 199 } else { 100 };
+    (0..60_000_i64).step_by(50).map(|ms| format!("{},{}\n", 1_700_000_000_000 + ms, latency_ms(ms))).collect()
+}
+
+#[test]
+fn script_that_centers_its_fault_needs_no_option() {
+    // The second one has made all its puts before its fault ends.
+    for (durations, end_s) in
+        [("total_duration=61\nfault_duration=20", 40.0), ("total_duration=90\nfault_duration=50", 60.05)]
+    {
+        let place = Workplace::new();
+        fs::write(place.path().join("latency.log"), slow_leader_log()).unwrap();
+        let metadata = format!("label=mid\nmode=delay\ndelay=50ms\n{durations}\nleader=etcd0\n");
+        fs::write(place.path().join("metadata.txt"), metadata).unwrap();
+        let notes = run(&mut place.analyze("import .")).expect_code(0).stderr;
+        assert!(!notes.contains("unknown") && !notes.contains("--inject"), "{notes}");
+        let listed = place.table("list").remove(0);
+        assert!(listed["from_s"] == 20.0 && listed["to_s"] == end_s, "{listed}");
+    }
+}
+
+#[test]
+fn compressed_logs_with_labels_are_each_imported_once() {
+    let place = Workplace::new();
+    fs::write(place.path().join("latency_20ms.log"), slow_leader_log()).unwrap();
+    fs::write(place.path().join("latency_50ms.log"), slow_leader_log().replace(",199", ",250")).unwrap();
+    for args in [&["latency_20ms.log"][..], &["--keep", "latency_50ms.log"]] {
+        run(std::process::Command::new("gzip").args(args).current_dir(place.path())).expect_code(0);
+    }
+    run(&mut place.analyze("import .")).expect_code(0);
+    let labels: Vec<Value> = place.table("list").into_iter().map(|row| row["label"].clone()).collect();
+    assert_eq!(labels, ["20ms", "50ms"]);
+}

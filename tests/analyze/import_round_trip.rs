@@ -82,7 +82,7 @@ fn list_decoys(requests: &[(Request, i64)], random: &mut Random) -> Vec<Vec<Stri
     let mut ends_us: Vec<i64> = requests.iter().map(|(request, _)| request.end_us()).collect();
     ends_us.sort_unstable();
     for (row, (request, client)) in requests.iter().enumerate() {
-        let revision = 5000 + ends_us.partition_point(|end_us| *end_us < request.end_us());
+        let revision = 71_000 + ends_us.partition_point(|end_us| *end_us < request.end_us());
         let cells = [
             row.to_string(),
             random.random_range(100..2000).to_string(),
@@ -165,20 +165,40 @@ fn write_log(seed: u64) -> (PlantedLog, bool) {
             if logs_both { format!("=end_{time_unit}") } else { format!("=latency_{latency_unit}") },
         ],
     };
-    (log, is_ordered || zero_us > 0 || !["", "t"].contains(&time_name))
+    (log, (is_ordered && step_us == 1) || zero_us > 0 || !["", "t"].contains(&time_name))
+}
+
+/// Whether the header names the units, and no column could be a status or a count without saying so.
+fn has_clear_header(log: &PlantedLog) -> bool {
+    let names: Vec<&str> = log.text.lines().next().unwrap().split(',').collect();
+    let has_plain_status = !names.contains(&"status") || log.text.contains(",failed") || log.text.contains(",503");
+    names.iter().any(|name| name.starts_with("latency_"))
+        && has_plain_status
+        && ["state", "is_leader", "connection", "keys", "revision"].iter().all(|name| !names.contains(name))
 }
 
 /// `ROUND_TRIP_SEEDS=0..5000` runs other cases, and `--nocapture` shows how often the import warns or asks.
 #[test]
 fn import_returns_or_offers_the_planted_requests() {
-    let seeds = std::env::var("ROUND_TRIP_SEEDS").unwrap_or_else(|_| "0..20".to_owned());
+    let seeds = std::env::var("ROUND_TRIP_SEEDS").unwrap_or_else(|_| "0..40".to_owned());
     let (first, end) = seeds.split_once("..").expect("ROUND_TRIP_SEEDS is a range");
     let mut failures = Vec::new();
-    let mut counts = BTreeMap::from([(Import::Asked, 0)]);
+    let mut counts = BTreeMap::new();
+    // The same for logs without decoys, which may cause questions.
+    let mut plain_counts = BTreeMap::from([(Import::Asked, 0)]);
     for seed in first.parse().unwrap()..end.parse().unwrap() {
         let (log, shows_its_clock) = write_log(seed);
         match log.import() {
-            Ok(import) => *counts.entry(import).or_default() += 1,
+            Ok(Import::Asked) if has_clear_header(&log) => {
+                println!("seed {seed}: asked about {:?}", log.text.lines().next());
+                failures.push(seed);
+            }
+            Ok(import) => {
+                *counts.entry(import).or_insert(0) += 1;
+                if log.text.lines().next().unwrap().split(',').count() == 2 {
+                    *plain_counts.entry(import).or_default() += 1;
+                }
+            }
             // Any of its columns could be the clock, and the question says how to name it.
             Err(problem) if !shows_its_clock && problem.starts_with(NOT_OFFERED) && problem.contains("--column") => {
                 *counts.entry(Import::NotOffered).or_default() += 1;
@@ -192,5 +212,5 @@ fn import_returns_or_offers_the_planted_requests() {
     }
     println!("{counts:?}");
     assert!(failures.is_empty(), "wrong for the seeds {failures:?}");
-    assert!(2 * counts[&Import::Asked] < counts.values().sum(), "{counts:?}");
+    assert!(2 * plain_counts[&Import::Asked] < plain_counts.values().sum(), "{plain_counts:?}");
 }

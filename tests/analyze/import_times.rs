@@ -128,3 +128,48 @@ fn time_before_the_first_request_is_not_part_of_the_run() {
     }
     assert!(run(&mut place.analyze("verdict")).expect_code(0).stdout.contains("(3 runs)"));
 }
+
+/// Imports 50 s of requests whose times are whole seconds. The fault lasts from second 20 to 30, and no request is made in
+/// the seconds of `silence`.
+fn import_whole_seconds(rate: i64, silence: std::ops::Range<i64>) -> Workplace {
+    let mut text = "start_s,latency_ms,status\n".to_owned();
+    for row in (0..50 * rate).filter(|row| !silence.contains(&(row / rate))) {
+        let second = row / rate;
+        let latency_ms = 7.0 + (row * 37 % 101) as f64 / 50.0 + if (20..30).contains(&second) { 100.0 } else { 0.0 };
+        text += &format!("{},{latency_ms},ok\n", EPOCH_MS / 1000 + second);
+    }
+    let place = Workplace::new();
+    fs::write(place.path().join("probe.csv"), text).unwrap();
+    run(&mut place.analyze("import probe.csv --fault delay=100ms --inject-at 20 --inject-for 10")).expect_code(0);
+    place
+}
+
+#[test]
+fn whole_seconds_show_no_gap_or_recovery_of_their_own() {
+    for rate in [3, 10, 100] {
+        let place = import_whole_seconds(rate, 0..0);
+        let verdict = run(&mut place.analyze("verdict")).expect_code(0);
+        assert!(verdict.stderr.contains("advance in steps of 1 s"), "{}", verdict.stderr);
+        assert!(!verdict.stdout.contains("not recover") && !verdict.stdout.contains("no write"), "{}", verdict.stdout);
+        for (rule, code) in [
+            ("recovery<=5s", 0),
+            ("longest_gap<=5s", 0),
+            ("unavailable<=5s", 0),
+            ("recovery<=500ms", 5),
+            ("longest_gap<=500ms", 5),
+        ] {
+            run(&mut place.analyze(&format!("gate --rule {rule}"))).expect_code(code);
+        }
+        for row in place.table("summary").iter().filter(|row| row["phase"] == "before" || row["phase"] == "during") {
+            assert_eq!(row["ops_per_s"], rate as f64, "{row}");
+        }
+    }
+}
+
+#[test]
+fn whole_seconds_still_show_a_longer_outage() {
+    let place = import_whole_seconds(100, 28..36);
+    for (rule, code) in [("longest_gap<=5s", 4), ("longest_gap<=9s", 5), ("recovery<=3s", 4)] {
+        run(&mut place.analyze(&format!("gate --rule {rule}"))).expect_code(code);
+    }
+}

@@ -14,7 +14,8 @@ optional) or latencies_ms.log. It may also contain anomaly.log (`end_ms,PUT_FAIL
 benchmark.log and metadata.txt (key=value). Semicolons, decimal commas, UTF-16, ISO 8601 times and units in cells \
 (2.5ms) are accepted. \
 throughput.csv alone cannot be imported, because it has no individual operations. per_op_latency.csv and \
-latency_data.csv of the scripts for disk delays are read too, and so is any log that you name.
+latency_data.csv of the scripts for disk delays are read too, and so is any log that you name: a table, or one flat JSON \
+object in each line, whose keys are its header.
 
 A header or --column gives the meanings of the columns. Other columns are named and ignored:
   latency    with a unit: latency_s, latency_ms, latency_us or latency_ns
@@ -26,9 +27,9 @@ A header or --column gives the meanings of the columns. Other columns are named 
   operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
   phase      during or fault; before, baseline or after; warmup
   unused     ignored
-A start and an end also give the latency. Two columns without a header are end_ms,latency_ms, unless the rows show \
-otherwise. If the times may be starts, they are read as ends with a warning. If several columns or units fit, the \
-error has a command for each. \
+A start and an end also give the latency. In a file whose name begins with `latency`, two columns without a header are \
+end_ms,latency_ms, unless the rows show otherwise. If the times may be starts, they are read as ends with a warning. If \
+two readings fit and give different numbers, the error has a command for each. \
 A latency of NaN, -1 or a word such as timeout is a failure. \
 Without such a column or anomaly.log, failed requests count as not measured.
 

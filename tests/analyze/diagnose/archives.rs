@@ -57,3 +57,16 @@ fn sparse_files_and_skippable_frames_are_read() {
     }
     assert!(diagnose(place.path(), "long.zst").expect_code(3).stderr.contains("unpack it first"));
 }
+
+#[test]
+fn wrong_checksum_after_the_last_entry_is_reported() {
+    let place = pack("tar czf whole.tar.gz log");
+    let mut archive = fs::read(place.path().join("whole.tar.gz")).unwrap();
+    let checksum = archive.len() - 6;
+    archive[checksum] ^= 1;
+    fs::write(place.path().join("damaged.tar.gz"), archive).unwrap();
+    for (path, is_damaged) in [("whole.tar.gz", false), ("damaged.tar.gz", true)] {
+        let finished = diagnose(place.path(), path);
+        assert_eq!((finished.stdout + &finished.stderr).contains("is damaged"), is_damaged, "{path}");
+    }
+}

@@ -257,3 +257,12 @@ fn heavy_traffic_without_slow_requests_gets_no_all_clear() {
         assert_eq!(answers(place.path(), "dump"), [answer]);
     }
 }
+
+#[test]
+fn member_that_stays_unreachable_may_be_down_or_have_another_address() {
+    let place = unpack("recorded");
+    let log = "loss1-follower/etcd2.log";
+    assert_eq!(answers(place.path(), log)[0], "ee926666d65d923 member_unreachable possible");
+    let text = flowing_text(place.path(), log);
+    assert!(text.contains("was down, frozen or cut off") && text.contains("now has another address"), "{text}");
+}

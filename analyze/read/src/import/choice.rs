@@ -130,12 +130,15 @@ impl<'a> Choice<'a> {
     }
 
     fn loses_to(&self, rival: &Self) -> bool {
-        // Of two named latencies, one may include a wait that the timestamps do not show.
         let column = self.reading.latency.column;
-        // Swapped columns have other patterns to explain, so their misfits cannot be compared.
-        let is_swapped = rival.reading.time.as_ref().is_some_and(|time| time.column.index == column.index);
-        let may_replace = column.role != Role::Latency && !is_swapped && rules::doubts(&rival.reading).is_empty();
-        (may_replace || rival.reading.latency.column.index == column.index) && self.misfits.loses_to(rival.misfits)
+        let is_comparable = if rival.reading.latency.column.index == column.index {
+            self.reading.is_difference == rival.reading.is_difference
+        } else {
+            // Of two named latencies, one may include a wait that the timestamps do not show. Swapped columns have other
+            // patterns to explain.
+            column.role != Role::Latency && !rival.reading.uses(column) && rules::doubts(&rival.reading).is_empty()
+        };
+        is_comparable && self.misfits.loses_to(rival.misfits)
     }
 }
 

@@ -63,7 +63,10 @@ impl<'a> Reading<'a> {
         let series =
             Series { values: values.collect(), resolution: end.series.resolution, ..Series::default() }.summarize();
         let is_guess = [start, &end].iter().any(|measure| !matches!(measure.column.role, Role::Time(Some(_))));
-        let is_latency = series.low >= 0.0 && !(is_guess && is_counter(&series));
+        // In lines of any order, a start and its end are close to each other.
+        let are_clocks = (start.series.is_clock() && end.series.is_clock())
+            || 4.0 * series.median < (start.series.high - start.series.low) * scale;
+        let is_latency = series.low >= 0.0 && (!is_guess || (are_clocks && !is_counter(&series)));
         let latency = Measure { series: Rc::new(series), is_inferred: false, ..end };
         let reading = Self { time: Some(start.clone()), is_difference: true, ..Self::untimed(latency, is_guess) };
         (is_latency && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)
@@ -183,15 +186,24 @@ fn time_columns<'a, 'b>(profiles: &'b [Profile<'a>], has_header: bool) -> Vec<&'
 fn may_be_swapped(profiles: &[Profile<'_>], has_header: bool) -> bool {
     let [first, second] = profiles else { return false };
     let is_open = !has_header && !first.column.is_stated && !second.column.is_stated;
-    is_open && first.column.is_time() && first.series.count >= ROWS_MIN && !only_counts_up(&first.series)
+    let begins_with_clock = match second.series.epoch_unit() {
+        Some(_) => first.series.epoch_unit().is_some(),
+        None => only_counts_up(&first.series),
+    };
+    is_open && first.column.is_time() && first.series.count >= ROWS_MIN && !begins_with_clock
 }
 
 fn could_have_times(profile: &Profile<'_>, has_header: bool) -> bool {
+    is_open_to_times(profile, has_header) && profile.series.is_clock()
+}
+
+/// Whether nothing but its numbers can rule out that a column has times.
+fn is_open_to_times(profile: &Profile<'_>, has_header: bool) -> bool {
     let Profile { column, series, .. } = profile;
     let is_open = column.role == Role::Unknown || column.stem == "elapsed" || !has_header;
     // pandas saves its index without a name.
     let is_index = has_header && column.name == "1" && series.has_row_numbers();
-    is_open && !column.is_stated && !is_index && series.is_clock()
+    is_open && !column.is_stated && !is_index && series.count > 0
 }
 
 fn is_sure_time(time: &Profile<'_>, has_header: bool) -> bool {
@@ -208,8 +220,8 @@ pub(super) fn has_times_of_day(profile: &Profile<'_>) -> bool {
 
 /// Whether a latency by its name or its position counts up. `elapsed` is also a name for the run's clock.
 fn may_be_clock(profile: &Profile<'_>, has_header: bool) -> bool {
-    let has_weak_role = !has_header || profile.column.stem == "elapsed";
-    has_weak_role && !profile.column.is_stated && only_counts_up(&profile.series)
+    let Profile { column, series, .. } = profile;
+    !column.is_stated && if has_header { column.stem == "elapsed" && series.counts_up } else { only_counts_up(series) }
 }
 
 /// Returns the named columns that have latencies, or else all that could have any.
@@ -314,7 +326,10 @@ fn differences<'a>(profiles: &[Profile<'a>], has_header: bool) -> Result<Vec<Rea
         let mut clocks: Vec<_> =
             profiles.iter().filter(|profile| profile.column.role == Role::Time(Some(anchor))).collect();
         if clocks.is_empty() {
-            clocks.extend(profiles.iter().filter(|profile| could_have_times(profile, has_header)).take(CLOCKS_MAX));
+            clocks.extend(profiles.iter().filter(|profile| is_open_to_times(profile, has_header)));
+            clocks.retain(|clock| clock.series.is_clock() || !(clock.series.is_constant || clock.may_be_status()));
+            clocks.sort_by_key(|clock| !clock.series.is_clock());
+            clocks.truncate(CLOCKS_MAX);
         }
         keep_best(&mut clocks, |clock| (clock.column.is_stated, !clock.series.has_row_numbers()));
         clocks

@@ -8,6 +8,9 @@ use super::number::is_number;
 use super::survey::Profile;
 use super::words::{self, Report, StatusColumn};
 
+/// A server responds with no more different statuses than this.
+const HTTP_STATUSES_MAX: usize = 10;
+
 /// One way to tell failures from successes. A request failed if any of its columns says so.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Statuses<'a> {
@@ -121,7 +124,16 @@ fn list_unnamed<'a>(profiles: &'a [Profile<'a>], is_clear: bool) -> Result<Vec<S
         }
         _ => {}
     }
+    if with_outcomes.iter().all(|profile| may_have_amounts(profile)) {
+        guesses.push(Statuses::default());
+    }
     Ok(guesses)
+}
+
+/// Whether numbers in the range of HTTP statuses are too varied for these, or lack their 200.
+fn may_have_amounts(profile: &Profile<'_>) -> bool {
+    profile.words.keys().all(|word| is_number(word))
+        && (profile.words.len() > HTTP_STATUSES_MAX || !profile.words.contains_key("200"))
 }
 
 fn list_guesses<'a>(profile: &'a Profile<'a>) -> impl Iterator<Item = Statuses<'a>> {

@@ -62,7 +62,8 @@ impl Series {
         }
         let rises_overall = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
         let rises_in_blocks = share(&valid, 1, f64::lt) >= 0.95;
-        self.rises = rises_overall || rises_in_blocks;
+        let never_falls = valid.is_sorted() && valid[0] < valid[self.count - 1];
+        self.rises = rises_overall || rises_in_blocks || never_falls;
         let lag = self.count.div_ceil(ROWS_MIN);
         self.counts_up = rises_in_blocks
             || (rises_overall && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5);
@@ -188,9 +189,9 @@ impl<'a> Profile<'a> {
         matches!(self.column.role, Role::Status(_)) || self.has_outcomes() || self.has_flags()
     }
 
-    /// Whether most of its cells differ, as times do in any order.
+    /// Whether many of its cells differ, as times do in any order.
     pub(super) fn has_distinct_numbers(&self) -> bool {
-        self.series.count > 0 && 2 * self.words.len() > self.series.count.min(WORDS_MAX)
+        self.series.count > 0 && 2 * self.words.len() > self.series.count.min(2 * ROWS_MIN)
     }
 
     /// Returns the types of status that fit all its cells.

@@ -22,6 +22,11 @@ fn wrapped(line: &str) -> Vec<(String, Option<&'static str>)> {
     vec![
         (format!("{line}\r"), None),
         (format!("Mar 02 01:02:04 cp1 etcd[812]: {line}"), Some("cp1")),
+        (format!("Mar 02 01:02:04 <host> etcd[812]: {line}"), None),
+        (format!("Mar 02 01:02:04 *** k3s[640]: {line}"), None),
+        (format!("Mar 02 01:02:04 [REDACTED] etcd: {line}"), None),
+        (format!("Mar 02 01:02:04 <my host> etcd[812]: {line}"), None),
+        (format!("Mar 02 01:02:04  etcd[812]: {line}"), None),
         (format!("Mar  2 01:02:04 cp1 k3s[640]: {line}"), Some("cp1")),
         (format!("2026-03-02T03:02:03.456789+02:00 cp1 etcd: {line}"), Some("cp1")),
         (format!("{time} {line}"), None),
