@@ -158,7 +158,7 @@ fn no_advice_drops_failures() {
         let place = place_with("own.csv", &text);
         let error = import(&place, "own.csv", 1);
         // Only codes such as 0 and 14 could mean something else, and then the offer says what it lacks.
-        assert_eq!(error.contains("unused"), error.contains("failures not recorded"), "{error}");
+        assert_eq!(error.contains("unused"), error.contains("no column for failures"), "{error}");
         assert_eq!(error.contains("unused"), success == "0", "{error}");
         let (_, described) = error.rsplit_once("10 failed").expect(&error);
         import(&place, offers(described)[0], 0);

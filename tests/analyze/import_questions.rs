@@ -128,6 +128,28 @@ fn columns_that_agree_on_failures_need_no_question() {
 }
 
 #[test]
+fn unknown_words_for_a_success_can_be_named() {
+    for (name, success, failure) in [("statut", "réussi", "échec"), ("level", "info", "error")] {
+        let text = log(&format!("end_ms,latency_ms,{name}"), |row, end, took| {
+            format!("{end},{took},{}", if (100..113).contains(&row) { failure } else { success })
+        });
+        let place = place_with("own.csv", &text);
+        let question = run(&mut place.analyze("import own.csv")).expect_code(1).stderr;
+        assert!(question.contains(&format!("{name}=status:{success}")), "{question}");
+        run(&mut place.analyze(&format!("import own.csv --column {name}=status:{success}"))).expect_code(0);
+        assert_eq!(take_numbers(&place), (ROWS, 13, 46));
+    }
+}
+
+#[test]
+fn rows_of_several_metrics_are_refused_even_with_named_columns() {
+    let text = log("metric_name,end_ms,metric_value", |_, end, took| format!("duration,{end},{took}\nsent,{end},1"));
+    let place = place_with("own.csv", &text);
+    let error = run(&mut place.analyze("import own.csv --column metric_value=latency_ms")).expect_code(1).stderr;
+    assert!(error.contains("names several metrics") && !error.contains("analyze import"), "{error}");
+}
+
+#[test]
 fn constant_latency_has_rivals() {
     let text = log("timestamp_ms,latency_ms,rtt_ms", |_, end, took| format!("{end},20,{took}"));
     assert_eq!(answer_in_every_way("own.csv", &text), [(ROWS, 0, 20), (ROWS, 0, 46)]);

@@ -121,7 +121,8 @@ fn write_log(seed: u64) -> (PlantedLog, bool) {
     let logs_both = random.random_bool(0.1);
     let is_ordered = order_lines(&mut requests, random);
     let step_us = *[1, 1, 1, 10_000, 100_000, 1_000_000].choose(random).unwrap();
-    if !logs_both && requests.iter().any(|(request, _)| request.start_us > 10 * step_us) {
+    let is_coarse = step_us > 1 && !logs_both && requests.iter().any(|(request, _)| request.start_us > 10 * step_us);
+    if is_coarse {
         truncate_times(&mut requests, step_us, logs_starts);
     }
     let with_units = [format!("time_{time_unit}"), format!("latency_{latency_unit}")];
@@ -165,7 +166,7 @@ fn write_log(seed: u64) -> (PlantedLog, bool) {
             if logs_both { format!("=end_{time_unit}") } else { format!("=latency_{latency_unit}") },
         ],
     };
-    (log, (is_ordered && step_us == 1) || zero_us > 0 || !["", "t"].contains(&time_name))
+    (log, (is_ordered && !is_coarse) || zero_us > 0 || !["", "t"].contains(&time_name))
 }
 
 /// Whether the header names the units, and no column could be a status or a count without saying so.

@@ -21,6 +21,7 @@ A header or --column gives the meanings of the columns. Other columns are named 
   latency    with a unit: latency_s, latency_ms, latency_us or latency_ns
   start, end the time of a request, with a unit likewise; `time` if you do not know which
   status     ok, success, failed, timeout and similar words, or an HTTP status
+  status:W   the word W for a success, and any other for a failure, as in level=status:info
   success    true, 1 or HTTP's 200 for a success
   exit_code  0 for a success
   error      empty, 0, null, undefined or HTTP's 200 for a success

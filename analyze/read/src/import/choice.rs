@@ -44,6 +44,7 @@ impl<'a> Candidates<'a> {
         conventions: Conventions,
     ) -> Result<Self, String> {
         let has_header = table.layout.has_header();
+        intervals::check_has_one_metric(profiles)?;
         let readings = reading::list(profiles, has_header, conventions)?;
         check_is_log(&readings, profiles, &table.layout.first)?;
         let mut choices = if readings[0].time.as_ref().is_some_and(|time| time.series.count == 0) {
@@ -134,9 +135,10 @@ impl<'a> Choice<'a> {
         let is_comparable = if rival.reading.latency.column.index == column.index {
             self.reading.is_difference == rival.reading.is_difference
         } else {
-            // Of two named latencies, one may include a wait that the timestamps do not show. Swapped columns have other
-            // patterns to explain.
-            column.role != Role::Latency && !rival.reading.uses(column) && rules::doubts(&rival.reading).is_empty()
+            // Of two named latencies, one may include a wait that the timestamps do not show. Starts and ends that lie
+            // close together are evidence themselves. Swapped columns have other patterns to explain.
+            let is_firm = column.role == Role::Latency || self.reading.is_difference;
+            !is_firm && !rival.reading.uses(column) && rules::doubts(&rival.reading).is_empty()
         };
         is_comparable && self.misfits.loses_to(rival.misfits)
     }

@@ -9,7 +9,7 @@ use super::words::{self, StatusColumn, is_among};
 
 /// Words in the names of columns that count many requests, summarize their latencies, or mix several metrics.
 const RATE_WORDS: &str = "count iops ops qps requests rps throughput tps";
-const AVERAGE_WORDS: &str = "average avg mean median metric p50 p90 p95 p99 p999 percentile";
+const AVERAGE_WORDS: &str = "average avg mean median p50 p90 p95 p99 p999 percentile";
 
 /// Which moment of a request a timestamp marks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,18 +61,19 @@ pub(super) struct ColumnMeaning {
     meaning: String,
 }
 
+/// Separates a status from its word for a success, as in `status:info`.
+const SUCCESS_PREFIX: &str = "status:";
+
 impl std::str::FromStr for ColumnMeaning {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (column, meaning) = text.rsplit_once('=').ok_or("expected COLUMN=MEANING, such as took=latency_ms")?;
-        let parsed = Column::new(0, column, meaning);
+        let parsed = Column::stated(0, column, meaning);
         let is_time = is_among(&parsed.stem, "latency start end time timestamp");
         if !is_time && !is_among(meaning, "operation phase unused") && !matches!(parsed.role, Role::Status(_)) {
-            return Err(
-                "the meaning must be latency, start or end (each also with _s, _ms, _us or _ns), status, success, \
-                        exit_code, error, operation, phase or unused",
-            );
+            return Err("the meaning must be latency, start or end (each also with _s, _ms, _us or _ns), status, \
+                        status:WORD, success, exit_code, error, operation, phase or unused");
         }
         Ok(Self { column: column.to_owned(), meaning: meaning.to_owned() })
     }
@@ -103,6 +104,8 @@ pub(super) struct Column {
     pub(super) is_stated: bool,
     pub(super) is_unit_stated: bool,
     has_unique_name: bool,
+    /// The only cell that means a success, if `--column` names it.
+    success_word: Option<String>,
 }
 
 impl Column {
@@ -113,12 +116,34 @@ impl Column {
         let stem = if unit.is_some() { stem } else { &meaning }.to_owned();
         let name = if name.is_empty() { (index + 1).to_string() } else { name.to_owned() };
         let role = Role::from_stem(&stem, unit);
-        Self { index, name, stem, role, unit, is_stated: false, is_unit_stated: false, has_unique_name: true }
+        Self {
+            index,
+            name,
+            stem,
+            role,
+            unit,
+            is_stated: false,
+            is_unit_stated: false,
+            has_unique_name: true,
+            success_word: None,
+        }
+    }
+
+    fn stated(index: usize, name: &str, meaning: &str) -> Self {
+        match meaning.strip_prefix(SUCCESS_PREFIX) {
+            Some(word) => Self { success_word: Some(word.to_owned()), ..Self::new(index, name, "status") },
+            None => Self::new(index, name, meaning),
+        }
     }
 
     /// A row may end before its last cells if they are empty.
     pub(super) fn cell<'a>(&self, cells: &'a [String]) -> &'a str {
-        cells.get(self.index).map_or("", String::as_str)
+        let cell = cells.get(self.index).map_or("", String::as_str);
+        match &self.success_word {
+            Some(word) if word == cell => "ok",
+            Some(_) => "failed",
+            None => cell,
+        }
     }
 
     /// Returns the unit to which cells with their own units are converted.
@@ -133,6 +158,11 @@ impl Column {
 
     pub(super) fn is_time(&self) -> bool {
         matches!(self.role, Role::Time(_))
+    }
+
+    /// Returns the option by which only this word means a success.
+    pub(super) fn success_option(&self, word: &str) -> ColumnMeaning {
+        self.option(&format!("{SUCCESS_PREFIX}{word}"))
     }
 
     /// Returns the option that gives the column a meaning.
@@ -165,7 +195,7 @@ pub(super) fn apply(columns: &mut [Column], meanings: &[ColumnMeaning]) -> Vec<S
     let mut notes = Vec::new();
     for meaning in meanings {
         for column in columns.iter_mut().filter(|column| meaning.matches(column)) {
-            let stated = Column::new(column.index, &column.name, &meaning.meaning);
+            let stated = Column::stated(column.index, &column.name, &meaning.meaning);
             if let Some((named, unit)) = column.unit.zip(stated.unit).filter(|(named, unit)| named != unit) {
                 notes.push(format!("reading {:?} in {unit} instead of {named}, as --column says", column.name));
             }
@@ -174,6 +204,7 @@ pub(super) fn apply(columns: &mut [Column], meanings: &[ColumnMeaning]) -> Vec<S
                 column.role = stated.role;
             }
             column.unit = stated.unit.or(column.unit);
+            column.success_word = stated.success_word;
             column.is_stated = true;
             column.is_unit_stated = column.unit.is_some();
         }

@@ -9,7 +9,18 @@ use super::survey::Profile;
 /// Programs do not summarize shorter intervals than a tenth of a second.
 const INTERVALS_PER_S_MAX: f64 = 11.0;
 
-/// Returns the unused columns that may count the requests of an interval, or name one of several metrics.
+/// Refuses a file that has a row for each metric of a request.
+pub(super) fn check_has_one_metric(profiles: &[Profile<'_>]) -> Result<(), String> {
+    let Some(Profile { column, .. }) = profiles.iter().find(|profile| names_metrics(profile)) else { return Ok(()) };
+    Err(format!(
+        "the column {:?} names several metrics, so its rows are not single requests\n\
+         hint: keep only the rows with the duration of a request; if each row is a request, use {}",
+        column.name,
+        column.option("unused")
+    ))
+}
+
+/// Returns the unused columns that may count the requests of an interval.
 pub(super) fn find_signs<'a>(
     reading: &Reading<'_>,
     statuses: &Statuses<'_>,
@@ -18,11 +29,12 @@ pub(super) fn find_signs<'a>(
     // An interval has no single outcome.
     let may_have_intervals = statuses.columns.is_empty() && has_steady_rows(reading);
     let unused = profiles.iter().filter(|profile| !reading.uses(profile.column));
-    unused.filter(|profile| names_metrics(profile) || (may_have_intervals && may_count_requests(profile))).collect()
+    unused.filter(|profile| may_have_intervals && may_count_requests(profile)).collect()
 }
 
 fn names_metrics(profile: &Profile<'_>) -> bool {
-    profile.column.role == Role::Average
+    profile.column.is_unknown()
+        && profile.column.stem.contains("metric")
         && profile.words.keys().filter(|word| !word.is_empty() && !is_number(word)).count() > 1
 }
 

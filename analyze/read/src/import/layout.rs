@@ -76,12 +76,10 @@ impl Layout {
             let rows: Vec<_> = head.iter().map(|line| Row::split(&line.text, delimiter).cells).collect();
             (delimiter, rows)
         });
-        let best = tables.into_iter().min_by_key(|(_, rows)| {
-            // Titles may have numbers too.
-            (
-                Reverse(rows[rows.len() / 2..].iter().map(|cells| count_numbers(cells)).sum::<usize>()),
-                rows.concat().len(),
-            )
+        let best = tables.into_iter().min_by_key(|(delimiter, rows)| {
+            // Titles may have numbers too, and blanks occur within dates.
+            let numbers: usize = rows[rows.len() / 2..].iter().map(|cells| count_numbers(cells)).sum();
+            (Reverse(numbers), *delimiter == ' ', rows.concat().len())
         });
         let (delimiter, rows) = best.expect("there are delimiters");
         let mut counts: Vec<usize> = rows.iter().map(|cells| count_numbers(cells)).filter(|count| *count > 0).collect();

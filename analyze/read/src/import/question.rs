@@ -44,10 +44,19 @@ pub(super) fn ask(all: &[Candidates<'_>], command: &str) -> String {
     }
     let signs = offers.iter().flat_map(|offer| &offer.interval_signs).map(|profile| profile.column);
     let signs: Vec<_> = signs.unique_by(|column| column.index).collect();
-    if !signs.is_empty() {
+    let unread_times = all[0].profiles.iter().find(|profile| has_times_of_day(profile) && profile.series.count == 0);
+    if let Some(Profile { column, .. }) = unread_times
+        && offers.iter().all(|offer| offer.reading.time.is_none())
+    {
         text += &format!(
-            "\nhint: if {} counts the requests of a row or names its metric, the rows are not single requests; a log \
-             needs a row for each request",
+            "\nhint: the times in the column {:?} cannot be read; to use them, as --inject-at must, convert them to \
+             numbers or to times such as 2024-08-17T14:15:03.25Z",
+            column.name
+        );
+    } else if !signs.is_empty() {
+        text += &format!(
+            "\nhint: if {} counts the requests of a row, the rows are intervals, but a log needs \
+             a row for each request",
             header::list(signs).replace(", ", " or ")
         );
     } else if offers.iter().any(|offer| offer.reading.is_guess || offer.statuses.is_guess) {
@@ -115,7 +124,7 @@ impl Offer<'_> {
         }
         match self.statuses.count_failures() {
             Some(failures) => text += &format!(", {failures} failed"),
-            None if self.candidates.statuses.len() > 1 => text += ", failures not recorded",
+            None if self.candidates.statuses.len() > 1 => text += ", no column for failures",
             None => {}
         }
         if self.candidates.table.distinguishing_mark == Some(DecimalMark::Comma) {

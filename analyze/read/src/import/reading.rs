@@ -66,7 +66,7 @@ impl<'a> Reading<'a> {
         // In lines of any order, a start and its end are close to each other.
         let are_clocks = (start.series.is_clock() && end.series.is_clock())
             || 4.0 * series.median < (start.series.high - start.series.low) * scale;
-        let is_latency = series.low >= 0.0 && (!is_guess || (are_clocks && !is_counter(&series)));
+        let is_latency = series.low >= 0.0 && (!is_guess || (are_clocks && series.max > 0.0 && !is_counter(&series)));
         let latency = Measure { series: Rc::new(series), is_inferred: false, ..end };
         let reading = Self { time: Some(start.clone()), is_difference: true, ..Self::untimed(latency, is_guess) };
         (is_latency && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)

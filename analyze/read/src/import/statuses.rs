@@ -104,19 +104,21 @@ fn list_unnamed<'a>(profiles: &'a [Profile<'a>], is_clear: bool) -> Result<Vec<S
     let unknown = profiles.iter().filter(|profile| profile.column.is_unknown());
     let with_outcomes: Vec<_> = unknown.clone().filter(|profile| profile.has_outcomes()).collect();
     let Some(first) = with_outcomes.first() else {
+        if let Some(profile) = unknown.clone().find(|profile| profile.has_episode() && !profile.is_boolean()) {
+            let column = profile.column;
+            return Err(format!(
+                "{}; if it says something else, use {}",
+                ask_for_word(profile),
+                column.option("unused")
+            ));
+        }
         let with_flags = unknown.filter(|profile| if is_clear { profile.is_boolean() } else { profile.has_flags() });
         // Flags may also mean anything else.
         return Ok(with_flags.flat_map(list_guesses).chain([Statuses::default()]).collect());
     };
     let mut guesses: Vec<_> = with_outcomes.iter().copied().flat_map(list_guesses).collect();
     match &mut guesses[..] {
-        [] => {
-            return Err(format!(
-                "the column {:?} seems to say which requests failed, but has unknown words\n\
-                 hint: write ok or failed in that column, or name its meaning with --column",
-                first.column.name
-            ));
-        }
+        [] => return Err(ask_for_word(first)),
         [only] => {
             let (profile, status) = only.columns[0];
             // Numbers such as 200 and 500 could also be sizes.
@@ -124,10 +126,20 @@ fn list_unnamed<'a>(profiles: &'a [Profile<'a>], is_clear: bool) -> Result<Vec<S
         }
         _ => {}
     }
-    if with_outcomes.iter().all(|profile| may_have_amounts(profile)) {
-        guesses.push(Statuses::default());
-    }
-    Ok(guesses)
+    let without = with_outcomes.iter().all(|profile| may_have_amounts(profile)).then(Statuses::default);
+    Ok(guesses.into_iter().unique_by(Statuses::failures).chain(without).collect())
+}
+
+/// Asks which word of a column means a success.
+fn ask_for_word(profile: &Profile<'_>) -> String {
+    let words = profile.words.keys().take(5).map(|word| format!("{:?}", shortened(word))).join(", ");
+    let usual = profile.usual_word().map_or("", |(word, _)| word);
+    format!(
+        "the column {:?} may say which requests failed, but has unknown words: {words}\n\
+         hint: name the word for a success, as in {}",
+        profile.column.name,
+        profile.column.success_option(usual)
+    )
 }
 
 /// Whether numbers in the range of HTTP statuses are too varied for these, or lack their 200.

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
+use itertools::Itertools;
+
 use super::header::{Column, Role};
 use super::number::{DecimalMark, Time, Unit, is_number};
 use super::table::{RowError, Table};
@@ -173,6 +175,23 @@ impl<'a> Profile<'a> {
         has_codes || has_errors || self.has_word("ok success") || cells.any(|cell| words::names_failure(cell))
     }
 
+    /// Returns the most frequent cell, and its share of the rows.
+    pub(super) fn usual_word(&self) -> Option<(&str, f64)> {
+        let counts = self.word_of_row.iter().counts();
+        let (word, number) = self.words.iter().max_by_key(|(_, number)| counts[number])?;
+        Some((word, counts[number] as f64 / self.word_of_row.len() as f64))
+    }
+
+    /// Whether it has one word until a few others appear for a while, as a status does in any language.
+    pub(super) fn has_episode(&self) -> bool {
+        let first_quarter = &self.word_of_row[..self.word_of_row.len() / 4];
+        self.series.count == 0
+            && self.word_of_row.len() >= ROWS_MIN
+            && (2..=5).contains(&self.words.len())
+            && first_quarter.iter().all_equal()
+            && self.usual_word().is_some_and(|(_, share)| share >= 0.8)
+    }
+
     /// Whether it has two truth values.
     pub(super) fn is_boolean(&self) -> bool {
         self.words.len() > 1 && self.words.keys().all(|word| is_among(&word.to_lowercase(), "0 1 false true no yes"))
@@ -236,7 +255,7 @@ pub(super) fn survey<'a>(table: &'a Table, path: &Path) -> Result<Vec<Profile<'a
             if matches!(role, Role::Latency | Role::Time(_) | Role::Rate | Role::Unknown) {
                 series.add(profile.column, cell, table.marks[index].unwrap_or(DecimalMark::Point));
             }
-            if is_complete && matches!(role, Role::Status(_) | Role::Operation | Role::Average | Role::Unknown) {
+            if is_complete && matches!(role, Role::Status(_) | Role::Operation | Role::Unknown) {
                 profile.add_word(cell);
             }
         }

@@ -12,6 +12,8 @@ const SUCCESS: &str = "ok pass passed succeeded success successful true yes";
 const FAILURE: &str = "aborted canceled cancelled deadline err error fail failed failure false ko no refused timed \
                        timeout unavailable unknown unsent";
 const NO_ERROR: &str = "0 false n n_a na nan nil no no_error noerror none null ok success undefined";
+const UNKNOWN_WORD: &str =
+    "write ok or failed in that column, or name its word for a success with --column NAME=status:WORD";
 const KINDS: [(Kind, &str); 6] = [
     (Kind::Put, "insert put set update write"),
     (Kind::Get, "get range read"),
@@ -130,9 +132,9 @@ impl StatusColumn {
             (Self::Status, Ok(_)) => Err("use --column to call it exit_code if 0 is a success, or success if 1 is"),
             _ if is_among(&word, SUCCESS) => Ok(false),
             // `no` begins both `no leader` and `no change`.
-            _ if word.starts_with("no_") => Err("write ok or failed in that column"),
+            _ if word.starts_with("no_") => Err(UNKNOWN_WORD),
             _ if mentions_failure(cell) => Ok(true),
-            _ => Err("write ok or failed in that column"),
+            _ => Err(UNKNOWN_WORD),
         }
     }
 }

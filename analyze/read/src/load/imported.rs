@@ -54,14 +54,15 @@ pub(crate) fn note<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Option<Str
 
 /// Names the runs whose logs have a coarse clock, and says what that hides.
 pub(crate) fn describe_coarse_clocks(runs: &[&Listed]) -> Option<String> {
-    let step_ns = runs.iter().map(|run| run.manifest.clock_step().ns()).max().filter(|ns| *ns > 0)?;
+    let step = runs.iter().map(|run| run.manifest.clock_step()).max().filter(|step| step.ns() > 0)?;
     let coarse = runs.iter().filter(|run| run.manifest.clock_step().ns() > 0);
     let names: Vec<&str> = coarse.map(|run| run.run.as_str()).collect();
     Some(format!(
-        "the times in {} advance in steps of {} s. A gap or a recovery as short as one step cannot be seen, and is shown \
-         as 0; longer ones and the fault's edges are only exact to a step",
+        "the times in {} advance in steps of {} s, so gaps, recoveries and the fault's edges are only that exact. A gap or \
+         a recovery that is shown as 0 may have lasted up to {} s",
         enumerate(&names, NAMED_MAX),
-        step_ns as f64 / 1e9
+        step.ns() as f64 / 1e9,
+        *step.true_range_ns(0).end() as f64 / 1e9
     ))
 }
 

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 /// The smallest difference that the times of a run's requests can show. By default, they are exact.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClockStep {
     ns: i64,
 }
