@@ -135,6 +135,11 @@ impl StudyFile {
         file.decisions.title = document.title.map(|title| to_one_line(&title)).filter(|title| !title.is_empty());
         file.decisions.note = document.note.map(|note| to_one_line(&note)).filter(|note| !note.is_empty());
         file.decisions.omitted = document.omitted;
+        for RunKeys { run, label, sweep, .. } in &mut file.decisions.omitted {
+            for text in run.iter_mut().chain([label]).chain(sweep) {
+                *text = to_one_line(text);
+            }
+        }
         let sections =
             [(Section::Exclude, document.exclude), (Section::Names, document.names), (Section::Notes, document.notes)];
         for (section, entries) in sections {

@@ -48,7 +48,7 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
         let message = error.message();
         // serde names the unknown word first and then the known ones, all of them in backticks.
         let mut names = message.split('`').skip(1).step_by(2);
-        let unknown = names.next().filter(|_| message.starts_with("unknown"));
+        let unknown = if message.starts_with("unknown") { names.next() } else { None };
         let hint = unknown.map_or(String::new(), |unknown| near(unknown, names));
         Mistake::new(error.span().unwrap_or(0..0), format!("{}{hint}", message.trim_end()))
     })
@@ -56,5 +56,5 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
 
 /// Returns a question that suggests the closest known name, where one is close enough.
 pub fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    cli_help::suggest(typed, &Vec::from_iter(known)).map_or(String::new(), |name| format!(" (did you mean {name}?)"))
+    cli_help::suggest(typed, &known.into_iter().collect::<Vec<_>>()).map_or(String::new(), |name| format!(" (did you mean {name}?)"))
 }

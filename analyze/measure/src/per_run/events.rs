@@ -24,7 +24,8 @@ table_row! {
         phase: Phase, "text", "warm_up; before, during or after the fault; or all without a fault";
         event: &'static str, "text",
             "fault_start or fault_end, also of each pulse; task_start or task_end; restart; leader_lost or leader_back; election, when a \
-             majority reported the winner; alarm, when it was first reported; or log, for a warning in etcd's log";
+             majority reported the winner; alarm, when it was first reported; log, for a warning in etcd's log; or \
+             samples_missing, at the first gap in the samples";
         member: Option<String>, "text", "the target, the lost or elected leader, or the member that reported it";
         detail: String, "text", "the fault or task, the previous leader, the alarm, or the kind of warning";
     }
@@ -112,9 +113,16 @@ impl Timeline<'_> {
                 Some(new) if *outcome == Outcome::Elected => {
                     self.add(new.from_ns, "election", Some(new.leader), "elected again");
                 }
-                Some(new) => self.add(new.from_ns, "leader_back", Some(new.leader), "without an election"),
+                Some(new) => {
+                    let has_terms = old.term.is_some() && new.term.is_some();
+                    let detail = if has_terms { "without an election" } else { "perhaps after an election" };
+                    self.add(new.from_ns, "leader_back", Some(new.leader), detail);
+                }
                 None => {}
             }
+        }
+        if let Some(time_ns) = cluster.leadership.unsampled.first_ns(self.info.phases.end_ns()) {
+            self.add(time_ns, "samples_missing", None, "later elections and alarms may have no row");
         }
     }
 

@@ -10,7 +10,7 @@ use super::integers;
 use super::phase_groups::PhaseGroups;
 use super::summary::{self, Summary};
 
-/// On a shared machine, the p99s of healthy repeats often differ by a factor of two.
+/// A choice, which leaves room for the noise of a shared machine.
 const FACTOR_MIN: f64 = 3.0;
 
 /// A run that was far from the other repeats.

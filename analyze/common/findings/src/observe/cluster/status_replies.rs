@@ -105,6 +105,11 @@ impl Unsampled {
         Self(gaps)
     }
 
+    /// Returns when samples are first missing, if that is before the run's end.
+    pub fn first_ns(&self, end_ns: i64) -> Option<i64> {
+        self.0.iter().map(|&(start_ns, _)| start_ns).filter(|start_ns| *start_ns < end_ns).min()
+    }
+
     /// Whether samples are missing between these times.
     pub fn overlaps(&self, from_ns: i64, to_ns: i64) -> bool {
         self.0.iter().any(|&(start_ns, end_ns)| start_ns < to_ns && from_ns < end_ns)
