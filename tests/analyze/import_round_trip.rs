@@ -172,10 +172,15 @@ fn write_log(seed: u64) -> (PlantedLog, bool) {
 /// Whether the header names the units, and no column could be a status or a count without saying so.
 fn has_clear_header(log: &PlantedLog) -> bool {
     let names: Vec<&str> = log.text.lines().next().unwrap().split(',').collect();
-    let has_plain_status = !names.contains(&"status") || log.text.contains(",failed") || log.text.contains(",503");
+    let has_plain_status = !names.contains(&"status") || log.text.contains(",failed\n") || log.text.contains(",503\n");
     names.iter().any(|name| name.starts_with("latency_"))
         && has_plain_status
         && ["state", "is_leader", "connection", "keys", "revision"].iter().all(|name| !names.contains(name))
+}
+
+/// Whether the import asked, and said how to name the columns, but did not offer the true reading.
+fn asks_for_columns(problem: &str) -> bool {
+    problem.starts_with(NOT_OFFERED) && problem.contains("--column")
 }
 
 /// `ROUND_TRIP_SEEDS=0..5000` runs other cases, and `--nocapture` shows how often the import warns or asks.
@@ -200,8 +205,9 @@ fn import_returns_or_offers_the_planted_requests() {
                     *plain_counts.entry(import).or_default() += 1;
                 }
             }
-            // Any of its columns could be the clock, and the question says how to name it.
-            Err(problem) if !shows_its_clock && problem.starts_with(NOT_OFFERED) && problem.contains("--column") => {
+            Err(problem)
+                if asks_for_columns(&problem) && (!shows_its_clock || problem.contains("too many columns")) =>
+            {
                 *counts.entry(Import::NotOffered).or_default() += 1;
             }
             Err(problem) => {

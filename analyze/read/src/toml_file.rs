@@ -56,5 +56,6 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
 
 /// Returns a question that suggests the closest known name, where one is close enough.
 pub fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    cli_help::suggest(typed, &known.into_iter().collect::<Vec<_>>()).map_or(String::new(), |name| format!(" (did you mean {name}?)"))
+    cli_help::suggest(typed, &known.into_iter().collect::<Vec<_>>())
+        .map_or(String::new(), |name| format!(" (did you mean {name}?)"))
 }

@@ -192,5 +192,7 @@ fn describe_metrics() -> String {
         [metric.name, metric.meaning, metric.etcd_name().unwrap_or_default()].map(str::to_owned).to_vec()
     });
     let table = markdown::table(&["metric", "meaning", "etcd's name"], &rows.collect::<Vec<_>>());
-    format!("\nWhere the last column is empty, the metric comes from Laggard's own status requests and probes.\n\n{table}")
+    format!(
+        "\nWhere the last column is empty, the metric comes from Laggard's own status requests and probes.\n\n{table}"
+    )
 }

@@ -63,13 +63,19 @@ impl<'a> Reading<'a> {
         let series =
             Series { values: values.collect(), resolution: end.series.resolution, ..Series::default() }.summarize();
         let is_guess = [start, &end].iter().any(|measure| !matches!(measure.column.role, Role::Time(Some(_))));
-        // In lines of any order, a start and its end are close to each other.
-        let are_clocks = (start.series.is_clock() && end.series.is_clock())
-            || 4.0 * series.median < (start.series.high - start.series.low) * scale;
-        let is_latency = series.low >= 0.0 && (!is_guess || (are_clocks && series.max > 0.0 && !is_counter(&series)));
+        let are_clocks = start.series.is_clock() && end.series.is_clock();
+        let is_latency = series.low >= 0.0 && (!is_guess || (series.max > 0.0 && !is_counter(&series)));
         let latency = Measure { series: Rc::new(series), is_inferred: false, ..end };
         let reading = Self { time: Some(start.clone()), is_difference: true, ..Self::untimed(latency, is_guess) };
-        (is_latency && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)
+        let is_span = !is_guess || are_clocks || reading.has_short_requests();
+        (is_latency && is_span && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)
+    }
+
+    /// Whether its requests are much shorter than the log, so that starts and ends lie close together in any order.
+    fn has_short_requests(&self) -> bool {
+        self.time
+            .as_ref()
+            .is_some_and(|time| 4.0 * self.median_s() < (time.series.high - time.series.low) * time.unit.seconds())
     }
 
     /// Whether a column has its times or its latencies.
@@ -353,7 +359,9 @@ fn repeats(reading: &Reading<'_>, difference: &Reading<'_>, ticks: f64) -> bool 
     let Measure { column, series, unit, .. } = &difference.latency;
     let has_same_ends =
         reading.time.as_ref().is_some_and(|time| time.column.index == column.index && time.unit == *unit);
-    if !has_same_ends || reading.anchor != Anchor::End {
+    // The time since a small number, such as a client's, repeats any clock.
+    let has_starts = !difference.is_guess || series.count < ROWS_MIN || difference.has_short_requests();
+    if !has_same_ends || !has_starts || reading.anchor != Anchor::End {
         return false;
     }
     let scale = reading.latency.unit.seconds() / unit.seconds();

@@ -170,7 +170,9 @@ fn pace_misfit(points: &[Point], reading: &Reading<'_>, tick_s: f64) -> f64 {
     let pauses = spread(&ends, &starts[clients..], tick_s);
     let step_s = (1.0 / reading.rate().unwrap_or(1.0)).max(tick_s);
     // Keeps differences of a few requests, or of a fraction of a tick for each, from deciding.
-    let slack_s = (2.0 * step_s).min(points.len() as f64 * tick_s / 10.0);
+    let rounding_s = points.len() as f64 * tick_s / 10.0;
+    let shows_single_requests = 2.0 * tick_s < step_s;
+    let slack_s = if shows_single_requests { rounding_s.min(2.0 * step_s) } else { rounding_s };
     let unexplained_s = schedule_spread(&starts, step_s, tick_s).min(pauses);
     (unexplained_s + slack_s) / (schedule_spread(&times, step_s, tick_s) + slack_s)
 }
@@ -254,7 +256,7 @@ pub(super) fn doubts(reading: &Reading<'_>) -> Vec<&'static str> {
         doubts.push("the latency never varies");
     }
     // Lines that are not in the order of time may have been sorted by latency.
-    let is_in_time_order = reading.time.as_ref().is_none_or(|time| time.series.rises);
+    let is_in_time_order = reading.time.as_ref().is_none_or(|time| time.series.is_ordered);
     let counts_up = latency.series.counts_up && latency.series.count >= ROWS_MIN;
     if reading.is_guess && counts_up && is_in_time_order {
         doubts.push("the latency only grows, like a clock");

@@ -35,9 +35,9 @@ pub(super) struct Series {
     pub(super) median: f64,
     pub(super) min: f64,
     pub(super) max: f64,
-    /// Whether it moves forward as a clock does, which concurrent requests log a little out of order. It may begin
-    /// again for each client.
-    pub(super) rises: bool,
+    /// Whether it moves on as a clock does, which concurrent requests log a little out of order. It may begin again for
+    /// each client, or have the newest line first.
+    pub(super) is_ordered: bool,
     /// Whether it rises throughout, or within the lines of each client, unlike a latency that a fault raises.
     pub(super) counts_up: bool,
     /// Whether it hardly ever differs from the row above, like a setting and unlike a measurement.
@@ -65,7 +65,8 @@ impl Series {
         let rises_overall = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
         let rises_in_blocks = share(&valid, 1, f64::lt) >= 0.95;
         let never_falls = valid.is_sorted() && valid[0] < valid[self.count - 1];
-        self.rises = rises_overall || rises_in_blocks || never_falls;
+        let is_newest_first = self.count >= ROWS_MIN && share(&valid, self.count.div_ceil(2), f64::gt) >= 0.9;
+        self.is_ordered = rises_overall || rises_in_blocks || never_falls || is_newest_first;
         let lag = self.count.div_ceil(ROWS_MIN);
         self.counts_up = rises_in_blocks
             || (rises_overall && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5);
@@ -91,7 +92,7 @@ impl Series {
     }
 
     pub(super) fn is_clock(&self) -> bool {
-        self.count > 0 && (self.rises || self.epoch_unit().is_some())
+        self.count > 0 && (self.is_ordered || self.epoch_unit().is_some())
     }
 
     /// Whether each value exceeds the one before it by the same amount.
