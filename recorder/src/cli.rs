@@ -10,6 +10,7 @@ mod credentials;
 mod etcd_options;
 pub mod fault;
 mod help;
+pub(crate) mod key_traits;
 mod keys;
 mod lists;
 mod places;

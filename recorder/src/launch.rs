@@ -11,11 +11,14 @@ mod outlook;
 pub(crate) mod progress;
 mod report;
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
 use itertools::Itertools;
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
 use procfs::process::Process;
 use recorder_cluster::discovery::local_process::LocalProcess;
 use recorder_engine::run::PlannedRun;
@@ -78,27 +81,44 @@ impl Stop {
     }
 }
 
-/// Records one batch after the other, each in a child process to which it forwards signals.
+/// Records batches, each in a child process to which it forwards signals.
 #[derive(Debug)]
 pub(crate) struct Launcher {
     supervisor: Supervisor,
     places: Places,
     /// The spec of the last batch, if its keys of `--db-size` are still in the cluster.
     filled: Option<RunSpec>,
+    children: HashMap<Pid, Child>,
+}
+
+/// The process of a batch that is being recorded.
+#[derive(Debug)]
+struct Child {
+    log: FinishedLog,
+    /// Its spec, if it leaves its keys of `--db-size` for later batches.
+    filling: Option<RunSpec>,
 }
 
 impl Launcher {
     /// Takes over the handling of signals.
     pub(crate) fn new(places: &Places) -> Result<Self> {
-        Ok(Self { supervisor: Supervisor::new()?, places: places.clone(), filled: None })
+        Ok(Self { supervisor: Supervisor::new()?, places: places.clone(), filled: None, children: HashMap::new() })
     }
 
-    /// Records a batch. Its members are looked up again, because they may have restarted since the previous one.
+    /// Records a batch while no other one is running.
     pub(crate) fn record(&mut self, batch: &Batch) -> Result<Outcome> {
+        self.start(batch)?;
+        loop {
+            if let Some((_, outcome)) = self.wait(Duration::from_hours(1))? {
+                return Ok(outcome);
+            }
+        }
+    }
+
+    /// Starts to record a batch. Its members are looked up again, because they may have restarted since the previous one.
+    pub(crate) fn start(&mut self, batch: &Batch) -> Result<Pid> {
         require_single_thread()?;
-        let Some((PlannedRun { spec, .. }, _)) = batch.runs.first() else {
-            return Ok(Outcome { code: 0, finished: Vec::new() });
-        };
+        let (PlannedRun { spec, .. }, _) = batch.runs.first().expect("a batch has a run");
         if self.filled.as_ref().is_some_and(|filled| filled.cluster.database != spec.cluster.database) {
             self.remove_filling();
         }
@@ -108,11 +128,23 @@ impl Launcher {
             with_later: is_running && spec.cluster.database.is_some(),
         };
         let log = FinishedLog::new()?;
-        let code = self
+        let process = self
             .supervisor
-            .run(|| fork_recorder(&requirements::check(spec, &self.places)?, batch, &self.places, sharing, &log))?;
-        self.filled = (sharing.with_later && Stop::from_code(code).is_none()).then(|| spec.clone());
-        Ok(Outcome { code, finished: log.into_paths()? })
+            .start(|| fork_recorder(&requirements::check(spec, &self.places)?, batch, &self.places, sharing, &log))?;
+        self.children.insert(process, Child { log, filling: sharing.with_later.then(|| spec.clone()) });
+        Ok(process)
+    }
+
+    /// Returns the next batch that ends; `None` if none does within `timeout`.
+    pub(crate) fn wait(&mut self, timeout: Duration) -> Result<Option<(Pid, Outcome)>> {
+        let Some((process, code)) = self.supervisor.wait_for_any(&self.processes(), timeout)? else { return Ok(None) };
+        let Child { log, filling } = self.children.remove(&process).expect("only children are awaited");
+        self.filled = if Stop::from_code(code).is_none() { filling } else { None };
+        Ok(Some((process, Outcome { code, finished: log.into_paths()? })))
+    }
+
+    fn processes(&self) -> Vec<Pid> {
+        self.children.keys().copied().collect()
     }
 
     /// Returns the reason if no batch may follow the one with this outcome.
@@ -136,6 +168,11 @@ impl Launcher {
 
 impl Drop for Launcher {
     fn drop(&mut self) {
+        // After an error, the other batches still end in good order.
+        if !self.children.is_empty() && !self.supervisor.interrupted() {
+            self.supervisor.pass_on(Signal::SIGTERM, &self.processes());
+        }
+        while !self.children.is_empty() && self.wait(Duration::from_hours(1)).is_ok() {}
         self.remove_filling();
     }
 }
@@ -234,7 +271,7 @@ mod tests {
     fn refuses_to_fork_next_to_a_second_thread() {
         let (_sender, receiver) = mpsc::channel::<()>();
         std::thread::spawn(move || receiver.recv());
-        let error = Launcher::new(&Places::default()).unwrap().record(&Batch { runs: Vec::new() }).unwrap_err();
+        let error = Launcher::new(&Places::default()).unwrap().record(&Batch::new(Vec::new())).unwrap_err();
         assert!(error.to_string().contains("second thread"), "{error}");
     }
 }

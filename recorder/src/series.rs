@@ -3,11 +3,12 @@
 //! Progress is read from the run folders alone, each of which has its sweep's id and its number. A second record could
 //! contradict them after `kill -9`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use nix::unistd::Pid;
 use recorder_engine::run::PlannedRun;
 use recorder_system::clock;
 use recorder_system::error::{Error, Result};
@@ -18,7 +19,7 @@ use run_folder::{RunFolder, SweepManifest};
 
 use crate::cli::Places;
 use crate::launch::progress::SweepProgress;
-use crate::launch::{Batch, EndMessage, Launcher, Stop};
+use crate::launch::{Batch, EndMessage, Launcher, Outcome, Stop};
 use crate::ui::{once, terminal};
 
 /// Time limit for the kernel to end all processes of a killed recorder's sandbox.
@@ -32,6 +33,8 @@ pub(crate) struct Series {
     launcher: Launcher,
     /// Incomplete run folders that could not be recovered.
     unrecoverable: BTreeSet<String>,
+    /// The numbers of the runs that each process is recording.
+    recording: HashMap<Pid, Vec<usize>>,
     _lock: SweepLock,
 }
 
@@ -71,7 +74,7 @@ impl Series {
     fn new(places: &Places, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
         let launcher = Launcher::new(places)?;
         once::enable().map_err(|error| Error::environment(format!("cannot create a file in memory: {error}")))?;
-        Ok(Self { manifest, results: places.dir.clone(), launcher, unrecoverable: BTreeSet::new(), _lock: lock })
+        Ok(Self { manifest, results: places.dir.clone(), launcher, unrecoverable: BTreeSet::new(), recording: HashMap::new(), _lock: lock })
     }
 
     pub(crate) fn results(&self) -> &Path {
@@ -83,12 +86,33 @@ impl Series {
         self.manifest.runs.iter().filter(|run| run.finished().is_none()).count()
     }
 
-    /// Records runs that are in the manifest, and adds their attempts to it. Returns why no further runs may follow.
-    pub(crate) fn record(&mut self, batch: &Batch) -> Result<Option<Stop>> {
-        let outcome = self.launcher.record(batch)?;
+    /// Starts to record runs that are in the manifest.
+    pub(crate) fn launch(&mut self, batch: &Batch) -> Result<Pid> {
+        let process = self.launcher.start(batch)?;
+        let numbers = batch.runs.iter().filter_map(|(planned, _)| Some(planned.sweep.as_ref()?.number));
+        self.recording.insert(process, numbers.collect());
+        Ok(process)
+    }
+
+    /// Returns the next launched batch that ends; `None` if none does within `timeout`.
+    pub(crate) fn wait(&mut self, timeout: Duration) -> Result<Option<(Pid, Outcome)>> {
+        let ended = self.launcher.wait(timeout)?;
+        if let Some((process, _)) = &ended {
+            self.recording.remove(process);
+        }
+        Ok(ended)
+    }
+
+    /// Whether a launched batch has the run with this number.
+    pub(crate) fn is_recording(&self, number: usize) -> bool {
+        self.recording.values().any(|numbers| numbers.contains(&number))
+    }
+
+    /// Adds the attempts of a batch that has ended to the manifest. Returns why no further runs may follow.
+    pub(crate) fn finish(&mut self, outcome: &Outcome) -> Result<Option<Stop>> {
         self.manifest.ended_unix_ns = None;
         self.refresh()?;
-        Ok(self.launcher.stop_after(&outcome))
+        Ok(self.launcher.stop_after(outcome))
     }
 
     /// Adds a run to the manifest, and records it.
@@ -111,7 +135,8 @@ impl Series {
         let planned = PlannedRun { sweep: Some(self.position(&run)), ..planned };
         self.manifest.runs.push(run);
         self.save()?;
-        let stop = self.record(&Batch::single(planned, EndMessage::Progress(progress)))?;
+        let outcome = self.launcher.record(&Batch::single(planned, EndMessage::Progress(progress)))?;
+        let stop = self.finish(&outcome)?;
         let run = &self.manifest.runs[index];
         let folder =
             run.attempts.last().map(|attempt| RunFolder::open(&self.results.join(&attempt.run))).transpose()?;
@@ -137,7 +162,8 @@ impl Series {
     /// Reads the run folders, recovers any that a killed recorder left, and saves the manifest.
     fn refresh(&mut self) -> Result<()> {
         self.manifest.find_attempts(&self.results)?;
-        let attempts = self.manifest.runs.iter().flat_map(|run| &run.attempts);
+        let ended = self.manifest.runs.iter().filter(|run| !self.is_recording(run.number));
+        let attempts = ended.flat_map(|run| &run.attempts);
         let killed: Vec<_> = attempts
             .filter(|attempt| attempt.status == Status::Running && !self.unrecoverable.contains(&attempt.run))
             .map(|attempt| attempt.run.clone())

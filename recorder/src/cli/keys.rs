@@ -16,6 +16,7 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_system::error::{Error, OptionError};
 use run_folder::spec::{Mechanism, OnTimeout};
 
+use super::key_traits::{Group, KeyTraits};
 use super::places::{host_name, parse_quota};
 use super::values::{FromText, optional_choice};
 use super::{AUTO, EtcdOptions, ExternalOptions, Places, RunOptions, WAIT};
@@ -65,12 +66,9 @@ impl RunOptions {
         Self::keys().contains(&name)
     }
 
-    /// Whether a key describes a fault, which its heading in the help says.
+    /// Whether a key describes a fault.
     pub fn is_fault_key(key: &str) -> bool {
-        static KEYS: LazyLock<Vec<&str>> = LazyLock::new(|| {
-            ARGS.values().filter(|arg| arg.get_help_heading() == Some("Fault")).filter_map(Arg::get_long).collect()
-        });
-        KEYS.contains(&key)
+        KeyTraits::find(key).is_some_and(|traits| traits.group == Group::Fault)
     }
 
     /// Returns the declaration of a key's option.

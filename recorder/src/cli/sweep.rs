@@ -24,7 +24,7 @@ Advanced examples:
   recorder sweep plan.toml --repeat 10 --part 3/10
   recorder sweep plan.toml --repeat 10 --parts 10 --print slurm > plan.sbatch
 
-A sweep records the runs of a plan one at a time, together with baselines (no fault) and controls (a fault that \
+A sweep records the runs of a plan, together with baselines (no fault) and controls (a fault that \
 should have no effect). Lists give every combination.
 
 --fault keeps only these kinds of fault. One that the plan lacks gets the timing and the clients of the plan's first \
@@ -32,7 +32,7 @@ fault, and `none` compares settings without a fault. The values of reorder and g
 these with ';'. --rate and --concurrency replace the plan's load as a whole.
 
 Without a plan or a preset, clients send 200 puts a second to the fault's target, or without a fault to all members. \
---fault with a target or another setting records only that question: the fault in the middle of each run, without \
+--fault with a setting that is not at its default records only that question: the fault in the middle of each run, without \
 baselines or controls.
 
 Exit codes:
@@ -72,6 +72,11 @@ pub struct SweepCommand {
     /// Seed for the order of the runs and their random numbers [default: from the plan, or random]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
+    /// Record N runs at a time, each on separate CPUs [default: 1]
+    ///
+    /// All runs get equally many CPUs, also after --resume. This needs the sandbox, and runs with a light load.
+    #[arg(long, value_name = "N", default_value_t = 1, hide_default_value = true, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1024))]
+    pub jobs: usize,
     /// Use one cluster for all runs instead of a new one for each
     #[arg(long)]
     pub reuse_cluster: bool,

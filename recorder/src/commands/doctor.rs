@@ -1,10 +1,8 @@
 //! `recorder doctor`: tests what this machine supports, and prints what to install or to configure where something is
 //! missing.
 
-use std::fs::File;
-use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::Duration;
 
 use recorder_cluster::cluster::containers;
 use recorder_cluster::etcd;
@@ -15,7 +13,7 @@ use recorder_faults::docker::sidecar::recorder_path;
 use recorder_faults::faults::Mechanism;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result, exit_code};
-use recorder_system::{file_system, subprocess};
+use recorder_system::{file_system, fsync_probe, subprocess};
 use run_folder::known_faults::{self, version_numbers};
 use run_folder::reserve::RESERVE_BYTES;
 use run_folder::spec::ClusterSpec;
@@ -31,10 +29,6 @@ use crate::ui::terminal;
 
 /// The newest minor release of etcd that the recorder is tested with.
 const CURRENT: [u32; 2] = [3, 7];
-/// Number of writes that are timed to measure fsync.
-const FSYNC_WRITES: usize = 50;
-/// etcd's entries are small, but at least a page is written to the disk.
-const FSYNC_BYTES: usize = 4096;
 
 /// What only some runs need, with what it makes possible.
 const OPTIONAL: [(&str, Requirement, &str); 5] = [
@@ -206,18 +200,7 @@ pub(super) fn fsync_us(places: &Places) -> Result<u64> {
 
 /// Measures fsync where runs would be recorded: the median of some small writes, in milliseconds.
 fn fsync_ms(place: &Path) -> std::io::Result<f64> {
-    let path = existing(place).join(format!(".fsync-{}", std::process::id()));
-    let mut file = File::create_new(&path)?;
-    let timed = (0..FSYNC_WRITES).map(|_| {
-        let began = Instant::now();
-        file.write_all(&[7; FSYNC_BYTES]).and_then(|()| file.sync_data())?;
-        Ok(began.elapsed().as_secs_f64() * 1000.0)
-    });
-    let timed: std::io::Result<Vec<f64>> = timed.collect();
-    std::fs::remove_file(&path)?;
-    let mut times_ms = timed?;
-    times_ms.sort_by(f64::total_cmp);
-    Ok(times_ms[FSYNC_WRITES / 2])
+    Ok(fsync_probe::median(place, 1, Duration::ZERO)?.as_secs_f64() * 1000.0)
 }
 
 fn fsync(results: &Path) -> Finding {

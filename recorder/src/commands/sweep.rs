@@ -1,18 +1,21 @@
 //! `recorder sweep`: records the runs of a plan, each in a child process, so that a failed run cannot affect the others.
 
 mod default_plan;
+mod demand;
 mod disturbed;
 mod draft;
 pub(crate) mod earlier;
 mod estimate;
 mod gaps;
 mod job_file;
+mod jobs;
 mod left_out;
 mod parts;
 mod plan_table;
 mod preview;
 mod resume;
 mod running;
+mod slots;
 pub(crate) mod source;
 mod summary;
 #[cfg(test)]
@@ -46,6 +49,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     if args.print_plan {
         return terminal::data(source.to_toml()).map(|()| 0);
     }
+    jobs::check_options(args)?;
     if let Some(code) = client_host::record_sweep(&source, args)? {
         return Ok(code);
     }
@@ -71,14 +75,16 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     for (run, cause) in &manifest.unreadable {
         terminal::line(format_args!("warning: {run} cannot be read, so it does not count as finished: {cause}"));
     }
+    let shares = jobs::assign_cpus(&mut manifest, args)?;
 
     left_out::print(&manifest);
     if args.dry_run {
         return preview::print_dry_run(&manifest, until.as_mut(), args).map(|()| 0);
     }
     if !args.yes {
-        preview::confirm_if_long(&manifest, until.as_ref())?;
+        preview::confirm_if_long(&manifest, until.as_ref(), args.jobs)?;
     }
+    let shared_disk = jobs::probe_disk(args)?;
     requirements::create_folders(&args.places)?;
     let lock = match (whole, lock) {
         (Some(whole), _) => whole.begin(results)?,
@@ -86,7 +92,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         (None, None) => SweepLock::take(results)?,
     };
     let series = Series::open(&cluster.pin(&args.places), manifest, lock)?;
-    RunningSweep::new(args, &source.file, series, until)?.record()
+    RunningSweep::new(args, &source.file, series, until, shares, shared_disk)?.record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {
@@ -108,7 +114,7 @@ fn resolve_cluster(draft: &Draft<'_>, source: &PlanSource, args: &SweepCommand) 
     let changes = &source.definition.changes;
     let purpose = if source.definition.origin == PlanOrigin::Default {
         if !args.resume && changes.0.keys().all(|key| key == "duration") {
-            default_plan::announce(&draft.plan);
+            default_plan::announce(&draft.plan, args.jobs);
         }
         Purpose::DefaultSweep
     } else {

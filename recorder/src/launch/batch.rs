@@ -7,6 +7,7 @@ use recorder_engine::run::PlannedRun;
 use recorder_engine::run::source::{ClusterOptions, ClusterSource};
 use recorder_faults::faults::{Mechanism, kinds};
 use recorder_system::error::{ErrorKind, Result};
+use recorder_system::interference::SharedDisk;
 use recorder_system::runtime;
 use recorder_system::signals::{self, Signals};
 
@@ -24,6 +25,8 @@ use run_folder::spec::FaultSpec;
 pub(crate) struct Batch {
     /// The runs, each with the message at its end.
     pub runs: Vec<(PlannedRun, EndMessage)>,
+    /// The disk, if other batches are recorded concurrently.
+    pub shared_disk: Option<SharedDisk>,
 }
 
 /// What is printed after a run.
@@ -40,9 +43,13 @@ pub(crate) enum EndMessage {
 }
 
 impl Batch {
+    pub(crate) fn new(runs: Vec<(PlannedRun, EndMessage)>) -> Self {
+        Self { runs, shared_disk: None }
+    }
+
     /// Returns a batch of one run.
     pub(crate) fn single(planned: PlannedRun, end_message: EndMessage) -> Self {
-        Self { runs: vec![(planned, end_message)] }
+        Self::new(vec![(planned, end_message)])
     }
 
     pub(super) fn faults(&self) -> impl Iterator<Item = &FaultSpec> {
@@ -124,6 +131,7 @@ impl Batch {
                 signals: signals.clone(),
                 show_progress: &|run| Box::new(Progress::start(&planned.spec, run, sweep_progress)),
                 keeps_cluster,
+                shared_disk: self.shared_disk,
             };
             let writer = BackgroundWriter::start()?;
             let result = run::run(planned, &setting, kept).await;

@@ -33,6 +33,11 @@ impl Estimate {
         Self { ms, omits_filling: false }
     }
 
+    /// Returns the time that so many jobs need for it.
+    pub(crate) fn among(self, jobs: usize) -> Self {
+        Self { ms: self.ms / jobs as u64, ..self }
+    }
+
     /// Returns the sum of two estimates.
     pub(crate) fn plus(self, other: Self) -> Self {
         Self { ms: self.ms + other.ms, omits_filling: self.omits_filling || other.omits_filling }
@@ -81,7 +86,7 @@ impl SweepProgress {
 
     /// Shows on a terminal that the run is being prepared, until [`clear_line`] is called.
     pub(crate) fn announce(self, label: &Label) {
-        if std::io::stderr().is_terminal() {
+        if owns_line() {
             show_line(&format!("{} {} | {label}  starting", self.numbered(), self.outlook_with(self.left)));
         }
     }
@@ -97,7 +102,7 @@ pub(crate) struct Progress {
 impl Progress {
     /// Starts the display. In a sweep nothing is shown without a terminal, because each run prints a line at its end.
     pub(crate) fn start(spec: &RunSpec, run: LiveRun, sweep_progress: Option<SweepProgress>) -> Self {
-        let on_terminal = std::io::stderr().is_terminal();
+        let on_terminal = owns_line();
         let display = Arc::new(Display { on_terminal, spec: spec.clone(), sweep_progress, run });
         Self { task: tokio::spawn(display.clone().run()).abort_handle(), display }
     }
@@ -202,8 +207,13 @@ impl Display {
     }
 }
 
+/// Whether a run shows its progress on a terminal. Concurrent runs leave that to their sweep.
+fn owns_line() -> bool {
+    std::io::stderr().is_terminal() && !terminal::has_shared_progress()
+}
+
 /// Replaces the current line of the terminal. Text beyond its width is cut off, because only a single row can be erased.
-fn show_line(line: &str) {
+pub(crate) fn show_line(line: &str) {
     if stderr::is_in_background() {
         return;
     }
@@ -214,7 +224,7 @@ fn show_line(line: &str) {
 
 /// Erases the line on the terminal, if there is one.
 pub(crate) fn clear_line() {
-    if std::io::stderr().is_terminal() {
+    if owns_line() {
         show_line("");
     }
 }

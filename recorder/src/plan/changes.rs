@@ -9,12 +9,13 @@ use std::collections::BTreeMap;
 
 use recorder_system::error::{Error, OptionError};
 use run_folder::manifest::Role;
-use run_folder::spec::{FaultKind, is_version};
+use run_folder::spec::{FaultKind, PendingDefaults, RunSpec, is_version};
 use run_folder::sweep::Options;
 use run_folder::units::Amount;
 
 pub(crate) use self::lists::split_flag;
 use super::file::{Block, Factor, PlanFile, WINDOW};
+use super::sweep::SweepPlan;
 use crate::cli::values::parse_option;
 use crate::cli::{ETCD_KEYS, RunOptions};
 
@@ -99,7 +100,8 @@ impl<'a> Changes<'a> {
 
     /// Returns the plan with the changes.
     pub(crate) fn apply(&self, file: PlanFile) -> Result<PlanFile> {
-        let result = self.set_keys(file.clone());
+        let is_question = file.is_default && !self.kinds.is_empty() && self.has_setting(&file);
+        let result = self.set_keys(file.clone(), is_question);
         // If the suggestion does not fit either, its problem is the one to solve first.
         if let Err(UnclearChange { instead: Some(instead), .. }) = &result {
             Changes::parse(instead)?.apply(file)?;
@@ -107,18 +109,36 @@ impl<'a> Changes<'a> {
         result
     }
 
+    /// Whether the options do more than select and shorten the runs of a plan. One at its default value does nothing.
+    fn has_setting(&self, file: &PlanFile) -> bool {
+        let mut selecting = self.typed.clone();
+        selecting.0.retain(|key, _| SELECTING_KEYS.contains(&key.as_str()));
+        if selecting == *self.typed {
+            return false;
+        }
+        let selected = Changes::parse(&selecting).ok().and_then(|changes| changes.plan_specs(file));
+        selected.is_none() || selected != self.plan_specs(file)
+    }
+
+    /// Returns the runs of the changed plan, without what only says whether a value was typed; `None` if it is invalid.
+    fn plan_specs(&self, file: &PlanFile) -> Option<Vec<RunSpec>> {
+        let file = PlanFile { repeat: Some(1), seed: Some(0), ..self.set_keys(file.clone(), false).ok()? };
+        let mut specs: Vec<_> = SweepPlan::new(&file).ok()?.runs.into_iter().map(|run| run.spec).collect();
+        specs.iter_mut().for_each(|spec| spec.workload.defaults = PendingDefaults::default());
+        Some(specs)
+    }
+
     fn has_any(&self, keys: &[&str]) -> bool {
         keys.iter().any(|key| self.typed.contains(key))
     }
 
-    fn set_keys(&self, mut file: PlanFile) -> Result<PlanFile> {
+    fn set_keys(&self, mut file: PlanFile, is_question: bool) -> Result<PlanFile> {
         let keys = ["fault", "value", "target", "attach", "pacing", WINDOW];
         for key in keys.into_iter().chain(LOAD_KEYS).chain(faults::NETWORK_KEYS) {
             move_into_blocks(&mut file, key);
         }
         faults::apply(&mut file, self)?;
-        let has_setting = self.typed.0.keys().any(|key| !SELECTING_KEYS.contains(&key.as_str()));
-        if file.is_default && !self.kinds.is_empty() && has_setting {
+        if is_question {
             self.narrow_to_question(&mut file);
         } else if self.has_any(&TIMING_KEYS) {
             prefer_windows(&mut file);

@@ -1,12 +1,26 @@
 //! Prints messages on standard error and results on standard output. Only write errors of the latter are returned.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter::Event;
 use terminal_text::{TextTable, Width, wrap_message};
 
 use super::{once, stderr};
+
+/// Whether a line on the terminal shows the progress of several processes. Forked children inherit it.
+static HAS_SHARED_PROGRESS: AtomicBool = AtomicBool::new(false);
+
+/// Makes the messages of this process and its future children replace the line that shows their progress.
+pub(crate) fn share_progress() {
+    HAS_SHARED_PROGRESS.store(true, Ordering::Relaxed);
+}
+
+/// Whether [`share_progress`] was called.
+pub(crate) fn has_shared_progress() -> bool {
+    HAS_SHARED_PROGRESS.load(Ordering::Relaxed)
+}
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
@@ -21,7 +35,8 @@ pub fn line(text: impl std::fmt::Display) {
 
 /// Prints a line on standard error without wrapping it, as a command needs.
 pub fn verbatim(text: impl std::fmt::Display) {
-    stderr::write(format!("{text}\n").into_bytes());
+    let erase = if has_shared_progress() && !stderr::is_in_background() { "\r\x1b[2K" } else { "" };
+    stderr::write(format!("{erase}{text}\n").into_bytes());
 }
 
 /// Prints a table on standard error.

@@ -27,6 +27,28 @@ const PROBE_TIME: Duration = Duration::from_millis(500);
 /// Further episodes extend the last one of their kind, so that the manifest stays small.
 const EPISODES_MAX: usize = 1_000;
 
+/// A disk that jobs share has become slow if a write takes longer than this many syncs did for one job, plus the slack.
+const SHARED_WRITE_FACTOR: f64 = 1.5;
+const SHARED_WRITE_SLACK: Duration = Duration::from_millis(1);
+/// With less traffic of others, a slow disk is not their doing.
+const SHARED_BYTES_PER_S_MIN: f64 = 0.5e6;
+
+/// The disk of a run that is recorded concurrently with others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SharedDisk {
+    /// How many runs use it.
+    pub jobs: usize,
+    /// The time of a write and its sync under the load of one run.
+    pub sync_time: Duration,
+}
+
+impl SharedDisk {
+    /// Whether writes that take this long are slower than a single run's.
+    pub fn is_slow(self, write_time: Duration) -> bool {
+        write_time > self.sync_time.mul_f64(SHARED_WRITE_FACTOR) + SHARED_WRITE_SLACK
+    }
+}
+
 /// The load of others in an interval.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct OtherLoad {
@@ -38,6 +60,8 @@ pub struct OtherLoad {
     pub disk_bytes_per_s: Option<f64>,
     /// CPUs that all programs used, including ours.
     busy_cpus: f64,
+    /// The traffic on the disk from which it disturbs.
+    disk_bytes_per_s_min: f64,
 }
 
 impl OtherLoad {
@@ -48,7 +72,7 @@ impl OtherLoad {
         let loads = [
             (Resource::Cpu, self.cpus, CPU_SHARE_MIN * cpus as f64),
             (Resource::Steal, self.steal_cpus, CPU_SHARE_MIN * wanted_cpus),
-            (Resource::Disk, self.disk_bytes_per_s.unwrap_or(0.0), DISK_BYTES_PER_S_MIN),
+            (Resource::Disk, self.disk_bytes_per_s.unwrap_or(0.0), self.disk_bytes_per_s_min),
         ];
         loads.into_iter().filter(|(_, load, threshold)| load >= threshold).map(|(resource, load, _)| (resource, load))
     }
@@ -64,9 +88,9 @@ pub struct InterferenceMeter {
 
 impl InterferenceMeter {
     /// Creates a meter for the disk with `data`. This process, those in `roots` and all their descendants are ours.
-    pub fn new(roots: &[i32], data: Option<&Path>) -> Self {
+    pub fn new(roots: &[i32], data: Option<&Path>, shared_disk: Option<SharedDisk>) -> Self {
         let machine = Machine::new(data);
-        Self { history: History::new(machine.cpus()), machine, own: OwnProcesses::new(roots) }
+        Self { history: History { shared_disk, ..History::new(machine.cpus()) }, machine, own: OwnProcesses::new(roots) }
     }
 
     /// Reads the counters, and returns the load since the previous sample if it is known. Load that ended before time 0
@@ -91,7 +115,7 @@ impl InterferenceMeter {
 
 /// Measures the load of others for a moment, while nothing of ours runs.
 pub fn measure_now(data: Option<&Path>) -> Option<Interference> {
-    let mut meter = InterferenceMeter::new(&[], data);
+    let mut meter = InterferenceMeter::new(&[], data, None);
     let start_ns = super::clock::monotonic_ns();
     meter.sample(0);
     std::thread::sleep(PROBE_TIME);
@@ -102,6 +126,7 @@ pub fn measure_now(data: Option<&Path>) -> Option<Interference> {
 #[derive(Debug)]
 struct History {
     cpus: usize,
+    shared_disk: Option<SharedDisk>,
     previous: Option<(i64, Counters)>,
     before_previous: Option<(i64, Counters)>,
     /// Bytes that our processes wrote, and that may still be in the page cache.
@@ -111,7 +136,7 @@ struct History {
 
 impl History {
     fn new(cpus: usize) -> Self {
-        Self { cpus, previous: None, before_previous: None, unflushed_bytes: 0, interference: None }
+        Self { cpus, shared_disk: None, previous: None, before_previous: None, unflushed_bytes: 0, interference: None }
     }
 
     fn add(&mut self, time_ns: i64, now: Counters) -> Option<OtherLoad> {
@@ -136,6 +161,7 @@ impl History {
             steal_cpus,
             disk_bytes_per_s: disk_bytes.map(|bytes| bytes / interval_s),
             busy_cpus,
+            disk_bytes_per_s_min: self.disk_threshold(before.disk.zip(now.disk)),
         };
         if time_ns > 0 {
             self.record(from_ns, time_ns, load);
@@ -151,6 +177,14 @@ impl History {
             // Without the disk, because `unflushed_bytes` belongs to a later sample.
             self.add(time_ns, Counters { disk: None, ..now });
         }
+    }
+
+    /// The traffic of other jobs is expected, and disturbs only if the disk has become slow.
+    fn disk_threshold(&self, counters: Option<(DiskCounters, DiskCounters)>) -> f64 {
+        let (Some(shared_disk), Some((before, now))) = (self.shared_disk, counters) else { return DISK_BYTES_PER_S_MIN };
+        let writes = now.writes.saturating_sub(before.writes).max(1);
+        let write_time = Duration::from_millis(now.write_ms.saturating_sub(before.write_ms)).div_f64(writes as f64);
+        if shared_disk.is_slow(write_time) { SHARED_BYTES_PER_S_MIN } else { DISK_BYTES_PER_S_MIN * shared_disk.jobs as f64 }
     }
 
     /// Our writes are counted when they enter the page cache, and the disk's when they leave it.
@@ -189,7 +223,10 @@ mod tests {
 
     /// Returns the episodes on two CPUs, given what was added to the counters in each second from -1 s on.
     fn episodes(seconds: &[Counters]) -> Vec<(Resource, i64, i64, f64)> {
-        let mut history = History::new(2);
+        episodes_of(History::new(2), seconds)
+    }
+
+    fn episodes_of(mut history: History, seconds: &[Counters]) -> Vec<(Resource, i64, i64, f64)> {
         let mut total = Counters { disk: Some(DiskCounters::default()), ..Counters::default() };
         history.add(-SECOND_NS, total);
         for (end_s, added) in (0..).zip(seconds) {
@@ -199,6 +236,8 @@ mod tests {
             total.disk = total.disk.zip(added.disk).map(|(total, added)| DiskCounters {
                 device_bytes: total.device_bytes + added.device_bytes,
                 own_bytes: total.own_bytes + added.own_bytes,
+                writes: total.writes + added.writes,
+                write_ms: total.write_ms + added.write_ms,
                 ..added
             });
             history.add(end_s * SECOND_NS, total);
@@ -212,7 +251,7 @@ mod tests {
     }
 
     fn disk(own_mb: u64, device_mb: u64, dirty_mb: u64) -> Counters {
-        let disk = DiskCounters { device_bytes: device_mb * MB, own_bytes: own_mb * MB, dirty_bytes: dirty_mb * MB };
+        let disk = DiskCounters { device_bytes: device_mb * MB, own_bytes: own_mb * MB, dirty_bytes: dirty_mb * MB, ..DiskCounters::default() };
         Counters { disk: Some(disk), ..cpu(0.0, 0.0, 0.0) }
     }
 
@@ -235,7 +274,7 @@ mod tests {
 
     #[test]
     fn idle_cpus_absorb_other_programs_but_not_steal() {
-        let load = OtherLoad { cpus: 1.0, steal_cpus: 1.5, disk_bytes_per_s: None, busy_cpus: 3.0 };
+        let load = OtherLoad { cpus: 1.0, steal_cpus: 1.5, disk_bytes_per_s: None, busy_cpus: 3.0, disk_bytes_per_s_min: DISK_BYTES_PER_S_MIN };
         assert!(load.above_thresholds(96).eq([(Resource::Steal, 1.5)]));
     }
 
@@ -243,6 +282,18 @@ mod tests {
     fn own_writes_explain_a_later_flush_only_once() {
         let seconds = [disk(0, 0, 0), disk(500, 0, 500), disk(0, 0, 500), disk(0, 500, 0), disk(0, 100, 0)];
         assert_eq!(episodes(&seconds), [(Resource::Disk, 3, 4, 100e6)]);
+    }
+
+    #[test]
+    fn other_jobs_disturb_only_while_the_disk_is_slow_or_has_more_traffic_than_they_explain() {
+        let shared_disk = Some(SharedDisk { jobs: 2, sync_time: Duration::from_millis(1) });
+        let seconds = [(0, 0), (19, 2), (7, 4), (4, 9), (30, 1)].map(|(device_mb, write_ms)| {
+            let mut counters = disk(2, device_mb, 0);
+            counters.disk = counters.disk.map(|disk| DiskCounters { writes: 100, write_ms: 100 * write_ms, ..disk });
+            counters
+        });
+        let episodes = episodes_of(History { shared_disk, ..History::new(2) }, &seconds);
+        assert_eq!(episodes, [(Resource::Disk, 1, 2, 3e6), (Resource::Disk, 3, 4, 26e6)]);
     }
 
     #[test]

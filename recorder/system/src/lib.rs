@@ -3,6 +3,7 @@
 pub mod address;
 pub mod clock;
 pub mod container;
+pub mod cpus;
 
 pub mod data_dir;
 
@@ -10,6 +11,7 @@ pub mod error;
 pub mod etcd_flags;
 pub mod etcd_version;
 pub mod file_system;
+pub mod fsync_probe;
 pub mod host_info;
 pub mod interference;
 pub mod log_tail;

@@ -1,9 +1,12 @@
 //! Runs a task in a child process, because a process that has entered a sandbox's namespaces cannot leave them.
 
 use std::io;
+use std::time::Duration;
 
+use nix::errno::Errno;
 use nix::sys::prctl;
-use nix::sys::signal::{SigSet, SigmaskHow, Signal, kill, pthread_sigmask};
+use nix::sys::signal::{SigSet, SigmaskHow, Signal, kill, pthread_sigmask, raise};
+use nix::sys::time::TimeSpec;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, fork, getpid, getppid, setpgid};
 use serde::Serialize;
@@ -13,7 +16,7 @@ use crate::error::{Error, Result, exit_code};
 use crate::messages::Connection;
 use crate::signals;
 
-/// Starts one child process after the other, and passes signals on to them.
+/// Starts child processes, and passes signals on to them.
 #[derive(Debug)]
 pub struct Supervisor {
     watched: SigSet,
@@ -46,6 +49,12 @@ impl Supervisor {
     /// Runs `inside` in a child process, which dies with this one. Returns its exit code. If a signal killed it, that is
     /// an error for a supervisor that kills, else the code of a failed run.
     pub fn run(&mut self, inside: impl FnOnce() -> Result<u8>) -> Result<u8> {
+        let child = self.start(inside)?;
+        self.wait(child)
+    }
+
+    /// As [`Self::run`], but returns the child without waiting for it.
+    pub fn start(&self, inside: impl FnOnce() -> Result<u8>) -> Result<Pid> {
         let supervisor = getpid();
         // SAFETY: the process has a single thread, so the child may go on using the heap and locks.
         match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
@@ -56,47 +65,81 @@ impl Supervisor {
                 });
                 std::process::exit(i32::from(code));
             }
-            ForkResult::Parent { child } => self.wait(child),
+            ForkResult::Parent { child } => Ok(child),
         }
     }
 
     /// Passes signals on to `child` until it ends, and returns its exit code.
     pub fn wait(&mut self, child: Pid) -> Result<u8> {
         loop {
-            let signal = self.watched.wait().map_err(|errno| failed("waiting for signals", errno))?;
-            if self.interrupted() && signals::counts_only_as_first(signal) {
-                continue;
+            if let Some((_, code)) = self.wait_for_any(&[child], Duration::from_hours(1))? {
+                return Ok(code);
             }
+        }
+    }
+
+    /// Passes signals on to all `children` until one ends, and returns it with its exit code; `None` if nothing happened
+    /// within `timeout`.
+    pub fn wait_for_any(&mut self, children: &[Pid], timeout: Duration) -> Result<Option<(Pid, u8)>> {
+        while let Some(signal) = self.next_signal(timeout)? {
             if signal != Signal::SIGCHLD {
-                self.signals += 1;
-                let signal = if self.signals > 1 && self.kills { Signal::SIGKILL } else { signal };
-                // The child ends its run at the first signal and everything at the second. An error means that it has
-                // just ended; SIGCHLD follows.
-                let _ = kill(child, signal);
+                self.pass_on(signal, children);
                 continue;
             }
-            match waitpid(child, Some(WaitPidFlag::WNOHANG)) {
-                Ok(WaitStatus::Exited(_, code)) => return Ok(u8::try_from(code).unwrap_or(u8::MAX)),
-                Ok(WaitStatus::Signaled(..)) if self.signals > 1 && self.kills => {
-                    return Err(Error::interrupted(
-                        "aborted by a second interrupt before cleanup finished, so the newest run folder may be \
-                             incomplete",
-                    )
-                    .hint("run `recorder recover RUN_FOLDER` to repair it"));
+            for &child in children {
+                let Some(code) = self.reap(child)? else { continue };
+                if children.len() > 1 {
+                    // One signal stands for all children that have ended.
+                    raise(Signal::SIGCHLD).map_err(|errno| failed("raising a signal", errno))?;
                 }
-                Ok(WaitStatus::Signaled(_, signal, _)) if self.kills => {
-                    return Err(Error::run(format!("the recorder process was killed by {signal}"))
-                        .hint("if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"));
-                }
-                Ok(WaitStatus::Signaled(_, signal, _)) => {
-                    crate::reporter::error(&Error::run(format!(
-                        "the process recording the run was killed by {signal}"
-                    )));
-                    return Ok(exit_code::RUN_FAILED);
-                }
-                Ok(_) => {}
-                Err(errno) => return Err(failed("waiting for it to exit", errno)),
+                return Ok(Some((child, code)));
             }
+        }
+        Ok(None)
+    }
+
+    fn next_signal(&self, timeout: Duration) -> Result<Option<Signal>> {
+        let timeout = TimeSpec::from(timeout);
+        // SAFETY: the set and the timeout live through the call, which needs no place for details.
+        let number = unsafe { libc::sigtimedwait(self.watched.as_ref(), std::ptr::null_mut(), timeout.as_ref()) };
+        match Errno::result(number).and_then(Signal::try_from) {
+            Ok(signal) => Ok(Some(signal)),
+            Err(Errno::EAGAIN | Errno::EINTR) => Ok(None),
+            Err(errno) => Err(failed("waiting for signals", errno)),
+        }
+    }
+
+    /// Counts a signal, and sends it to the children. They end their runs at the first one, and everything at the second.
+    pub fn pass_on(&mut self, signal: Signal, children: &[Pid]) {
+        if self.interrupted() && signals::counts_only_as_first(signal) {
+            return;
+        }
+        self.signals += 1;
+        let signal = if self.signals > 1 && self.kills { Signal::SIGKILL } else { signal };
+        for &child in children {
+            // An error means that it has just ended; SIGCHLD follows.
+            let _ = kill(child, signal);
+        }
+    }
+
+    /// Returns the exit code of a child if it has ended.
+    fn reap(&self, child: Pid) -> Result<Option<u8>> {
+        match waitpid(child, Some(WaitPidFlag::WNOHANG)) {
+            Ok(WaitStatus::Exited(_, code)) => Ok(Some(u8::try_from(code).unwrap_or(u8::MAX))),
+            Ok(WaitStatus::Signaled(..)) if self.signals > 1 && self.kills => Err(Error::interrupted(
+                "aborted by a second interrupt before cleanup finished, so the newest run folder may be incomplete",
+            )
+            .hint("run `recorder recover RUN_FOLDER` to repair it")),
+            Ok(WaitStatus::Signaled(_, signal, _)) if self.kills => {
+                Err(Error::run(format!("the recorder process was killed by {signal}"))
+                    .hint("if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"))
+            }
+            Ok(WaitStatus::Signaled(_, signal, _)) => {
+                crate::reporter::error(&Error::run(format!("the process recording the run was killed by {signal}")));
+                Ok(Some(exit_code::RUN_FAILED))
+            }
+            Ok(_) => Ok(None),
+            Err(errno) => Err(failed("waiting for it to exit", errno)),
         }
     }
 }
@@ -137,7 +180,7 @@ pub fn find_out<T: Serialize + DeserializeOwned>(inside: impl FnOnce() -> Result
     }
 }
 
-fn failed(what: &str, errno: nix::errno::Errno) -> Error {
+fn failed(what: &str, errno: Errno) -> Error {
     Error::environment(format!("cannot run a recorder subprocess: {what} failed ({errno})"))
 }
 

@@ -61,6 +61,9 @@ pub struct SweepManifest {
     pub etcd_version: String,
     /// Whether runs share a cluster instead of having a fresh one each.
     pub reuse_cluster: bool,
+    /// How many CPUs each run is confined to, because the sweep began with `--jobs`; absent if runs may use all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpus_per_run: Option<usize>,
     /// Number of parts that are made separately; absent where one recorder makes the whole sweep. All parts have the same
     /// manifest, which is written once and has no attempts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -178,6 +181,7 @@ impl SweepManifest {
             definition: None,
             etcd_version: String::new(),
             reuse_cluster: false,
+            cpus_per_run: None,
             parts: None,
             part: None,
             host: String::new(),

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use super::manifest::Usage;
 use super::scenario::Scenario;
+use super::start::Setting;
 use super::timeline::probe::Probes;
 use crate::app::App;
 use crate::recording::RowSink;
@@ -66,7 +67,7 @@ impl Observers {
         clock: RunClock,
         sink: &RowSink,
         raw: Option<MemberFiles>,
-        show_progress: &dyn Fn(LiveRun) -> Box<dyn Any>,
+        setting: &Setting<'_>,
     ) -> Result<Self> {
         let usage_at_start = Usage::now();
         let sample_interval = spec.workload.sample_interval();
@@ -76,10 +77,10 @@ impl Observers {
         } else {
             Probes::default()
         };
-        let samplers = sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw));
+        let samplers = sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw, setting.shared_disk));
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
-        let progress = show_progress(LiveRun { clock, sink: sink.clone(), phase: phase.subscribe() });
+        let progress = (setting.show_progress)(LiveRun { clock, sink: sink.clone(), phase: phase.subscribe() });
         Ok(Self { usage_at_start, probes, samplers, stall_detector, phase, progress })
     }
 

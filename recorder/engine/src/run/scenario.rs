@@ -125,7 +125,7 @@ impl Scenario<'_> {
     pub(super) fn start_observers(&self, leader: Option<usize>, clock: RunClock) -> Result<Observers> {
         let Self { spec, cluster, folder, recording, setting, keep_raw, .. } = *self;
         let raw = keep_raw.then(|| MemberFiles::new(&folder.raw()));
-        Observers::start(spec, cluster, leader, clock, recording.sink(), raw, setting.show_progress)
+        Observers::start(spec, cluster, leader, clock, recording.sink(), raw, setting)
     }
 
     /// Runs the workload concurrently with the faults. At the first trouble it stops both, and waits for them.

@@ -33,6 +33,8 @@ struct FirstAttempt {
 #[derive(Debug)]
 pub(super) struct Reruns {
     is_enabled: bool,
+    /// How many first attempts are made at a time. Second ones are made alone.
+    jobs: usize,
     /// A path on the disk with the members' data.
     data: PathBuf,
     first_attempts: BTreeMap<usize, FirstAttempt>,
@@ -48,9 +50,10 @@ pub(super) struct Reruns {
 }
 
 impl Reruns {
-    pub(super) fn new(is_enabled: bool, data: PathBuf) -> Self {
+    pub(super) fn new(is_enabled: bool, data: PathBuf, jobs: usize) -> Self {
         Self {
             is_enabled,
+            jobs,
             data,
             first_attempts: BTreeMap::new(),
             failed: BTreeSet::new(),
@@ -127,7 +130,7 @@ impl Reruns {
         if !self.is_enabled || (pending_ms == 0 && self.was_always_busy()) {
             return None;
         }
-        let sweep_ms = pending_ms + self.first_attempts.values().map(|attempt| attempt.took_ms).sum::<u64>();
+        let sweep_ms = pending_ms + self.first_attempts.values().map(|attempt| attempt.took_ms).sum::<u64>() / self.jobs as u64;
         let left_ms = ((sweep_ms as f64 * EXTRA_TIME_SHARE) as u64).saturating_sub(self.extra_ms);
         let eligible = self.first_attempts.iter().filter(|(number, attempt)| {
             attempt.disturbed_ns > 0
@@ -195,7 +198,7 @@ mod tests {
 
     /// Returns the runs that are repeated, given for how long each of some runs of 10 s was disturbed.
     fn repeated(is_enabled: bool, disturbed_ns: &[i64]) -> Vec<usize> {
-        let mut reruns = Reruns::new(is_enabled, PathBuf::new());
+        let mut reruns = Reruns::new(is_enabled, PathBuf::new(), 1);
         let attempts = disturbed_ns.iter().map(|&disturbed_ns| FirstAttempt { took_ms: 10_000, disturbed_ns });
         reruns.first_attempts = (1..).zip(attempts).collect();
         let all = reruns.first_attempts.keys().copied().collect();

@@ -23,7 +23,7 @@ fn unfinished(sweep: &SweepManifest) -> impl Iterator<Item = &RunSpec> {
 pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, args: &SweepCommand) -> Result<()> {
     let results = &args.places.dir;
     let estimator = Estimator::default();
-    terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep)), Width::for_stdout()))?;
+    terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep)).among(args.jobs), Width::for_stdout()))?;
     let disturbed = if args.keep_disturbed { 0 } else { disturbed::find_disturbed(sweep, results)?.len() };
     if disturbed > 0 {
         terminal::data(format_args!(
@@ -31,14 +31,14 @@ pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, ar
             counted(disturbed, "disturbed run")
         ))?;
     }
-    terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep))))
+    terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep) / args.jobs as u64)))
 }
 
 /// Fails if the sweep is very long and the user does not confirm it.
-pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>) -> Result<()> {
+pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>, jobs: usize) -> Result<()> {
     let later = until.map_or(&[][..], Until::later);
     let specs: Vec<_> = unfinished(sweep).chain(later.iter().map(|run| &run.spec)).collect();
-    let time = Estimator::default().total(specs.iter().copied());
+    let time = Estimator::default().total(specs.iter().copied()).among(jobs);
     if time.ms / 1000 <= CONFIRM_ABOVE_S {
         return Ok(());
     }

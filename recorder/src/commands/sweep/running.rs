@@ -1,10 +1,12 @@
 //! Decides which runs of a sweep are recorded next, and reports at the end what became of them.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::time::Instant;
 
 use recorder_cluster::hosts;
 use recorder_engine::run::PlannedRun;
+use recorder_system::cpus::Cpus;
+use recorder_system::interference::SharedDisk;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::{clock, units};
@@ -17,8 +19,9 @@ use run_folder::{Manifest, RunFolder};
 
 use super::disturbed::{self, Reruns};
 use super::estimate::Estimator;
+use super::slots::{Job, Slots};
 use super::until::Until;
-use super::{COMMAND, gaps, left_out, summary};
+use super::{COMMAND, gaps, jobs, left_out, summary};
 use crate::cli::{Places, SweepCommand};
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::launch::{Batch, EndMessage, Stop};
@@ -29,9 +32,15 @@ use crate::plan::sweep::{is_capacity_of, length_ms};
 use crate::series::Series;
 use crate::ui::terminal;
 
+/// Several jobs are suggested only for a longer sweep.
+const SUGGESTION_MS_MIN: u64 = 120_000;
+
 /// The state of a running sweep.
 pub(super) struct RunningSweep<'a> {
+    args: &'a SweepCommand,
     places: &'a Places,
+    slots: Slots,
+    shared_disk: Option<SharedDisk>,
     /// Where filled databases are kept; absent if no run needs one.
     filled_databases: Option<DataDir>,
     series: Series,
@@ -47,12 +56,15 @@ pub(super) struct RunningSweep<'a> {
 }
 
 impl<'a> RunningSweep<'a> {
-    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>) -> Result<Self> {
+    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>, shares: Vec<Cpus>, shared_disk: Option<SharedDisk>) -> Result<Self> {
         let places = &args.places;
-        let mut reruns = Reruns::new(!args.keep_disturbed, places.data_folder());
+        let mut reruns = Reruns::new(!args.keep_disturbed, places.data_folder(), args.jobs);
         reruns.inherit(&series.manifest, &places.dir)?;
         Ok(Self {
+            args,
             places,
+            slots: Slots::new(shares),
+            shared_disk,
             filled_databases: None,
             series,
             until,
@@ -69,29 +81,43 @@ impl<'a> RunningSweep<'a> {
     pub(super) fn record(mut self) -> Result<u8> {
         self.announce();
         self.filled_databases = self.create_folder_for_filled_databases()?;
+        let mut stop = None;
         loop {
-            while let Some(batch) = self.next_rerun().or_else(|| self.next_batch()) {
-                if let Some(stop) = self.record_batch(&batch)? {
-                    return self.conclude(Some(stop));
-                }
+            while stop.is_none()
+                && self.slots.has_room()
+                && let Some(batch) = self.next_rerun().or_else(|| self.next_batch())
+            {
+                self.slots.launch(&mut self.series, batch)?;
             }
-            if !self.add_repeat()? {
-                return self.conclude(None);
+            if !self.slots.are_idle() {
+                stop = self.finish_next_job()?.or(stop);
+            } else if stop.is_some() || !self.add_repeat()? {
+                self.slots.release()?;
+                return self.conclude(stop);
             }
         }
     }
 
     fn announce(&mut self) {
         let manifest = &self.series.manifest;
+        let sharing = manifest.cpus_per_run.map_or(String::new(), |cpus| {
+            format!(", {} at a time, each on {}", self.args.jobs, counted(cpus, "CPU"))
+        });
         terminal::line(format_args!(
-            "sweep {}: {} of {} to record, about {}",
+            "sweep {}: {} of {} to record{sharing}, about {}",
             manifest.id,
             self.pending().len(),
             counted(manifest.runs.len(), "run"),
             self.time_left()
         ));
+        if self.time_left().ms >= SUGGESTION_MS_MIN
+            && let Some(jobs) = jobs::suggest(manifest, self.args)
+        {
+            terminal::line(format_args!("with --jobs {jobs}, it would take about {}", self.time_left().among(jobs)));
+        }
         if let Some(until) = &mut self.until {
-            terminal::line(until.outlook(manifest, &self.places.dir, self.estimator.repeat_ms(manifest)));
+            let repeat_ms = self.estimator.repeat_ms(manifest) / self.args.jobs as u64;
+            terminal::line(until.outlook(manifest, &self.places.dir, repeat_ms));
         }
         if self.pending().iter().any(|run| matches!(run.spec.cluster.backend, Backend::Sandbox | Backend::Docker)) {
             self.reruns.warn_if_busy();
@@ -116,7 +142,8 @@ impl<'a> RunningSweep<'a> {
     fn add_repeat(&mut self) -> Result<bool> {
         let Some(until) = &mut self.until else { return Ok(false) };
         let manifest = &mut self.series.manifest;
-        let is_needed = until.goes_on(manifest, &self.places.dir, self.estimator.repeat_ms(manifest));
+        let repeat_ms = self.estimator.repeat_ms(manifest) / self.args.jobs as u64;
+        let is_needed = until.goes_on(manifest, &self.places.dir, repeat_ms);
         if is_needed {
             until.add_repeats(manifest);
             self.series.save()?;
@@ -128,9 +155,10 @@ impl<'a> RunningSweep<'a> {
         &self.series.manifest.runs
     }
 
-    /// Returns the runs that remain for this process.
+    /// Returns the runs that this process has yet to launch.
     fn pending(&self) -> Vec<&SweepRun> {
-        self.runs().iter().filter(|run| run.finished().is_none() && !self.tried.contains_key(&run.number)).collect()
+        let untried = self.runs().iter().filter(|run| run.finished().is_none() && !self.tried.contains_key(&run.number));
+        untried.filter(|run| !self.series.is_recording(run.number)).collect()
     }
 
     /// Returns the runs that this process has tried in vain.
@@ -139,7 +167,8 @@ impl<'a> RunningSweep<'a> {
     }
 
     fn time_left(&self) -> Estimate {
-        self.estimator.total(self.pending().into_iter().map(|run| &run.spec))
+        let pending = self.estimator.total(self.pending().into_iter().map(|run| &run.spec));
+        pending.plus(self.slots.time_left(&self.estimator)).among(self.args.jobs)
     }
 
     /// Returns the next run, or all runs that can use the same cluster if clusters are shared. Skips runs whose
@@ -165,7 +194,10 @@ impl<'a> RunningSweep<'a> {
             match self.plan(run) {
                 Ok(planned) => {
                     let index = self.runs().iter().position(|other| other.number == run.number).unwrap_or(0);
-                    let progress = SweepProgress { number: index + 1, total, failed, left: left[0], after: left[1] };
+                    let own_ms = left[0].ms - left[1].ms;
+                    let with_run = left[0].plus(self.slots.time_left(&self.estimator)).among(self.args.jobs);
+                    let after = Estimate { ms: with_run.ms.saturating_sub(own_ms), ..left[1] };
+                    let progress = SweepProgress { number: index + 1, total, failed, left: with_run, after };
                     runs.push((planned, EndMessage::Progress(progress)));
                     first.get_or_insert(run);
                 }
@@ -174,7 +206,7 @@ impl<'a> RunningSweep<'a> {
                 }
             }
         }
-        first.map(|_| Batch { runs })
+        first.map(|_| Batch { runs, shared_disk: self.shared_disk })
     }
 
     fn can_share_cluster(&self, one: &SweepRun, other: &SweepRun) -> bool {
@@ -185,8 +217,12 @@ impl<'a> RunningSweep<'a> {
     }
 
     /// Returns a second attempt at a disturbed run. Experiments wait for the end, by when the disturbance may be over. A
-    /// measurement of capacity cannot, because the rates of the following runs depend on it.
+    /// measurement of capacity cannot, because the rates of the following runs depend on it. No other job runs
+    /// meanwhile, since that may have been the disturbance.
     fn next_rerun(&mut self) -> Option<Batch> {
+        if !self.slots.are_idle() {
+            return None;
+        }
         let pending = self.pending();
         let has_only_capacity = self
             .runs()
@@ -232,16 +268,25 @@ impl<'a> RunningSweep<'a> {
         Ok(planned)
     }
 
-    fn record_batch(&mut self, batch: &Batch) -> Result<Option<Stop>> {
-        let earlier = self.runs().iter().flat_map(|run| &run.attempts).map(|attempt| attempt.run.clone()).collect();
-        let start = Instant::now();
-        let stop = self.series.record(batch)?;
-        self.mark_as_tried(batch, &earlier, start.elapsed());
-        Ok(stop)
+    /// Waits for a job to end, and returns why no further runs may follow.
+    fn finish_next_job(&mut self) -> Result<Option<Stop>> {
+        loop {
+            if terminal::has_shared_progress() {
+                let total = self.runs().len();
+                let finished = total - self.series.count_unfinished();
+                self.slots.show(&format!("{finished} of {total} finished, {} left", self.time_left()));
+            }
+            if let Some((job, outcome)) = self.slots.wait(&mut self.series)? {
+                let stop = self.series.finish(&outcome)?;
+                self.mark_as_tried(&job);
+                return Ok(stop);
+            }
+        }
     }
 
-    /// Marks the runs of a batch as tried, up to the one that ended it. `earlier` has the folders of older attempts.
-    fn mark_as_tried(&mut self, batch: &Batch, earlier: &BTreeSet<String>, elapsed: Duration) {
+    /// Marks the runs of a job as tried, up to the one that ended it.
+    fn mark_as_tried(&mut self, Job { batch, start, earlier_attempts: earlier, .. }: &Job) {
+        let elapsed = start.elapsed();
         let planned_ms: u64 = batch.runs.iter().map(|(planned, _)| length_ms(&planned.spec).max(1)).sum();
         for (planned, _) in &batch.runs {
             let number = planned.sweep.as_ref().map(|position| position.number);

@@ -1,5 +1,6 @@
 //! Resolves the command line of `recorder sweep`, its plan and the sweep that it resumes into one definition.
 
+use std::num::NonZero;
 use std::path::Path;
 
 use clap::ValueEnum;
@@ -112,6 +113,7 @@ fn with_options(args: &SweepCommand, options: &Options) -> Result<SweepCommand> 
         repeat: parsed.repeat,
         seed: parsed.shared.seed,
         until: options.get("until").last().cloned(),
+        jobs: options.get("jobs").last().and_then(|text| text.parse().ok()).map_or(1, NonZero::get),
         reuse_cluster: options.contains("reuse-cluster"),
         keep_disturbed: options.contains("keep-disturbed"),
         places: Places {

@@ -331,3 +331,25 @@ fn resume_with_a_longer_list_keeps_the_finished_runs() {
     let finished = resumed.runs.iter().filter(|run| run.finished().is_some());
     assert_eq!((finished.count(), resumed.runs.len()), (first.runs.len(), 2 * first.runs.len()));
 }
+
+#[test]
+fn only_light_runs_may_share_the_machine() {
+    for (options, cpus, obstacle) in [
+        ("", 1, None),
+        ("leader-or-follower", 1, None),
+        ("--fault none --rate 1000", 1, Some("up to 1000 requests")),
+        ("--fault none --rate 1000", 2, None),
+        ("--fault none --rate 500 --nodes 5", 1, Some("the limit is 360")),
+        ("--fault none --watchers 8", 1, Some("up to 1800 requests")),
+        ("--fault none --value-size 10kB", 8, Some("6.0 MB a second")),
+        ("--fault none --concurrency 2", 8, Some("closed loop")),
+        ("--fault none --concurrency 2 --rtt 10ms --mix get_serializable", 8, Some("closed loop")),
+        ("--fault none --concurrency 64 --rtt 10ms", 2, Some("up to 6400 requests")),
+        ("maintenance", 8, Some("fills a database")),
+    ] {
+        let specs = specs(Study::new().plan(options).unwrap());
+        let found = specs.iter().find_map(|spec| demand::find_obstacle(spec, cpus));
+        assert_eq!(found.is_some(), obstacle.is_some(), "{options}: {found:?}");
+        assert!(found.zip(obstacle).is_none_or(|(found, obstacle)| found.contains(obstacle)), "{options}");
+    }
+}

@@ -9,12 +9,11 @@ use recorder_system::etcd_flags;
 use run_folder::units::{Quantity, Unit};
 
 use crate::cli::RunOptions;
+use crate::cli::key_traits::KeyTraits;
 use crate::plan::etcd::split_member;
 use crate::plan::file::Factor;
 use crate::plan::sweep::RUNS_MAX;
 
-/// Options whose values are any text, so that a comma separates nothing.
-const FREE_TEXT_KEYS: [&str; 3] = ["event", "probe", "ready"];
 /// Ends of the names of etcd's flags whose one value has commas. So has any value with `=`, such as `A=true,B=false`.
 const FLAGS_WITH_COMMAS: [&str; 5] = ["allowed-cn", "allowed-hostname", "cipher-suites", "cors", "host-whitelist"];
 
@@ -58,24 +57,17 @@ fn with_unit(parts: &[&str], unit: Unit) -> Vec<String> {
 /// Returns the values of a key of the plan, from each time that its option was typed.
 pub(super) fn values(key: &str, texts: &[String]) -> Result<Vec<String>, OptionError> {
     let option = format!("--{key}");
-    let declared = RunOptions::declaration(key)
+    let (declared, traits) = RunOptions::declaration(key).zip(KeyTraits::find(key))
         .ok_or_else(|| OptionError::new(&option, "is not an option of this version of the recorder"))?;
     if texts.is_empty() {
         return Ok(vec![true.to_string()]);
     }
-    let value_name = declared.get_value_names().map_or("", |names| names[0].as_str());
-    let bare_unit = match value_name {
-        _ if RunOptions::from_keys(&[(key, "1")]).is_err() => None,
-        "TIME" => Some(Unit::SECOND),
-        "SIZE" => Some(Unit::BYTE),
-        _ => Some(Unit::NONE),
-    };
     let mut lists = Vec::new();
     for text in texts {
-        if value_name.ends_with(",...") || is_one_value(key, text) {
+        if traits.list_rule.is_one_value(text) {
             lists.push(vec![text.clone()]);
         } else {
-            lists.push(split(text, &[','], bare_unit).map_err(|error| OptionError::invalid(&option, error))?);
+            lists.push(split(text, &[','], traits.bare_unit).map_err(|error| OptionError::invalid(&option, error))?);
         }
     }
     match (declared.get_action(), declared.get_value_delimiter()) {
@@ -93,14 +85,6 @@ pub(super) fn values(key: &str, texts: &[String]) -> Result<Vec<String>, OptionE
         }
         _ => Ok(lists.concat()),
     }
-}
-
-/// Whether the commas of a text belong to its value, as in a command, or in `--also 'reorder 25%,10ms'`.
-fn is_one_value(key: &str, text: &str) -> bool {
-    let is_valid = |text| RunOptions::from_keys(&[(key, text)]).is_ok();
-    let has_words = text.split(',').any(|part| part.trim().contains(' '));
-    let is_list = key != "app" && text.split(',').all(is_valid);
-    FREE_TEXT_KEYS.contains(&key) || (has_words && is_valid(text) && !is_list)
 }
 
 /// Returns the values of `--etcd-flag` as keys of an `[[etcd]]` block.

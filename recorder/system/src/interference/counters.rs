@@ -5,14 +5,13 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use nix::sched::{CpuSet, sched_getaffinity};
 use nix::sys::stat::{major, minor};
-use nix::unistd::Pid;
 use procfs::KernelVersion;
 
 use super::own_processes::{OwnUsage, counter};
 use super::scheduler::SchedulerClock;
 use crate::clock::monotonic_ns;
+use crate::cpus::Cpus;
 use crate::host_info::ticks_to_s;
 
 /// The unit of `/sys/block/*/stat`, whatever the size of the device's sectors.
@@ -36,6 +35,9 @@ pub(super) struct DiskCounters {
     pub(super) own_bytes: u64,
     /// In the page cache and not yet on a disk.
     pub(super) dirty_bytes: u64,
+    /// Anyone's completed writes, and the time that they took.
+    pub(super) writes: u64,
+    pub(super) write_ms: u64,
 }
 
 /// The CPUs that this process may use, and the disk with the members' data.
@@ -49,8 +51,7 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) fn new(data: Option<&Path>) -> Self {
-        let allowed = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
-        let cpus: Vec<usize> = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu) == Ok(true)).collect();
+        let Cpus(cpus) = Cpus::allowed();
         let has_exact_idle_time = KernelVersion::current().is_ok_and(|version| version < KernelVersion::new(7, 2, 0));
         let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
         let has_all_cpus = stat.matches("\ncpu").count() == cpus.len();
@@ -91,11 +92,13 @@ impl Machine {
     fn read_disk(&self, own_bytes: u64) -> Option<DiskCounters> {
         let stat = fs::read_to_string(self.disk_stat.as_ref()?).ok()?;
         let numbers: Vec<u64> = stat.split_ascii_whitespace().flat_map(str::parse).collect();
-        let [_, _, sectors_read, _, _, _, sectors_written, ..] = numbers[..] else { return None };
+        let [_, _, sectors_read, _, writes, _, sectors_written, write_ms, ..] = numbers[..] else { return None };
         let memory = fs::read_to_string("/proc/meminfo").ok()?;
         Some(DiskCounters {
             device_bytes: (sectors_read + sectors_written) * SECTOR_BYTES,
             own_bytes,
+            writes,
+            write_ms,
             dirty_bytes: (counter(&memory, "\nDirty:")? + counter(&memory, "\nWriteback:")?) * 1024,
         })
     }
