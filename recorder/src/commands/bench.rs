@@ -84,7 +84,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
             requirements::check(&runs[0].spec, &places)?
         }
     };
-    let batch = Batch { runs: runs.into_iter().map(|run| (run, EndMessage::Nothing)).collect() };
+    let batch = Batch::new(runs.into_iter().map(|run| (run, EndMessage::Nothing)).collect());
     let outcome = launch::record_last(&members, &batch, &places)?;
     if outcome.code != 0 {
         return Ok(outcome.code);

@@ -1,8 +1,9 @@
 //! Decides from its spec whether a run needs so little of the machine that other jobs cannot change its result.
 
 use itertools::Itertools;
+use recorder_cluster::etcd::member_name;
 use run_folder::RunSpec;
-use run_folder::spec::{Pacing, member_name};
+use run_folder::spec::Pacing;
 
 /// The requests a second that three members and their clients may get for each CPU.
 const REQUESTS_PER_CPU_MAX: f64 = 600.0;
