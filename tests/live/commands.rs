@@ -3,6 +3,7 @@
 mod bench;
 mod collect;
 mod find;
+mod jobs;
 pub(crate) mod parts;
 mod recorder_test;
 mod resume;
