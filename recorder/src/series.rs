@@ -74,7 +74,14 @@ impl Series {
     fn new(places: &Places, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
         let launcher = Launcher::new(places)?;
         once::enable().map_err(|error| Error::environment(format!("cannot create a file in memory: {error}")))?;
-        Ok(Self { manifest, results: places.dir.clone(), launcher, unrecoverable: BTreeSet::new(), recording: HashMap::new(), _lock: lock })
+        Ok(Self {
+            manifest,
+            results: places.dir.clone(),
+            launcher,
+            unrecoverable: BTreeSet::new(),
+            recording: HashMap::new(),
+            _lock: lock,
+        })
     }
 
     pub(crate) fn results(&self) -> &Path {

@@ -106,7 +106,8 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
     let clock = RunClock::starting_in(lead);
     let (_stop, stopped) = watch::channel(false);
     let probes = Probes::start(cluster, &[Scope::All], &[], clock, recording.sink());
-    let samplers = Samplers::start(cluster, Duration::from_millis(SAMPLE_INTERVAL_MS), clock, recording.sink(), None, None);
+    let samplers =
+        Samplers::start(cluster, Duration::from_millis(SAMPLE_INTERVAL_MS), clock, recording.sink(), None, None);
     let cpu_ns = host_info::own_usage().0;
     workload.execute(cluster, clock, stopped).await?;
     drop((probes, samplers));

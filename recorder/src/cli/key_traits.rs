@@ -25,7 +25,7 @@ pub(crate) enum Group {
 }
 
 /// How a sweep treats a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct KeyTraits {
     pub(crate) group: Group,
     /// The unit of a number without one; `None` if a number needs its unit.

@@ -90,7 +90,11 @@ impl InterferenceMeter {
     /// Creates a meter for the disk with `data`. This process, those in `roots` and all their descendants are ours.
     pub fn new(roots: &[i32], data: Option<&Path>, shared_disk: Option<SharedDisk>) -> Self {
         let machine = Machine::new(data);
-        Self { history: History { shared_disk, ..History::new(machine.cpus()) }, machine, own: OwnProcesses::new(roots) }
+        Self {
+            history: History { shared_disk, ..History::new(machine.cpus()) },
+            machine,
+            own: OwnProcesses::new(roots),
+        }
     }
 
     /// Reads the counters, and returns the load since the previous sample if it is known. Load that ended before time 0
@@ -181,10 +185,16 @@ impl History {
 
     /// The traffic of other jobs is expected, and disturbs only if the disk has become slow.
     fn disk_threshold(&self, counters: Option<(DiskCounters, DiskCounters)>) -> f64 {
-        let (Some(shared_disk), Some((before, now))) = (self.shared_disk, counters) else { return DISK_BYTES_PER_S_MIN };
+        let (Some(shared_disk), Some((before, now))) = (self.shared_disk, counters) else {
+            return DISK_BYTES_PER_S_MIN;
+        };
         let writes = now.writes.saturating_sub(before.writes).max(1);
         let write_time = Duration::from_millis(now.write_ms.saturating_sub(before.write_ms)).div_f64(writes as f64);
-        if shared_disk.is_slow(write_time) { SHARED_BYTES_PER_S_MIN } else { DISK_BYTES_PER_S_MIN * shared_disk.jobs as f64 }
+        if shared_disk.is_slow(write_time) {
+            SHARED_BYTES_PER_S_MIN
+        } else {
+            DISK_BYTES_PER_S_MIN * shared_disk.jobs as f64
+        }
     }
 
     /// Our writes are counted when they enter the page cache, and the disk's when they leave it.
@@ -251,7 +261,12 @@ mod tests {
     }
 
     fn disk(own_mb: u64, device_mb: u64, dirty_mb: u64) -> Counters {
-        let disk = DiskCounters { device_bytes: device_mb * MB, own_bytes: own_mb * MB, dirty_bytes: dirty_mb * MB, ..DiskCounters::default() };
+        let disk = DiskCounters {
+            device_bytes: device_mb * MB,
+            own_bytes: own_mb * MB,
+            dirty_bytes: dirty_mb * MB,
+            ..DiskCounters::default()
+        };
         Counters { disk: Some(disk), ..cpu(0.0, 0.0, 0.0) }
     }
 
@@ -274,7 +289,13 @@ mod tests {
 
     #[test]
     fn idle_cpus_absorb_other_programs_but_not_steal() {
-        let load = OtherLoad { cpus: 1.0, steal_cpus: 1.5, disk_bytes_per_s: None, busy_cpus: 3.0, disk_bytes_per_s_min: DISK_BYTES_PER_S_MIN };
+        let load = OtherLoad {
+            cpus: 1.0,
+            steal_cpus: 1.5,
+            disk_bytes_per_s: None,
+            busy_cpus: 3.0,
+            disk_bytes_per_s_min: DISK_BYTES_PER_S_MIN,
+        };
         assert!(load.above_thresholds(96).eq([(Resource::Steal, 1.5)]));
     }
 

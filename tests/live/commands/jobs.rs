@@ -80,7 +80,9 @@ fn cpus_of_members(place: &Workplace) -> BTreeSet<String> {
     let members = mentioning(place.path(), "--initial-cluster");
     let statuses = members.iter().filter_map(|pid| std::fs::read_to_string(format!("/proc/{pid}/status")).ok());
     statuses
-        .filter_map(|status| Some(status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"))?.trim().into()))
+        .filter_map(|status| {
+            Some(status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"))?.trim().into())
+        })
         .collect()
 }
 

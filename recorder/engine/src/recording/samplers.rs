@@ -56,8 +56,8 @@ impl Samplers {
             tasks.push(location.spawn(members.clone().sample_metrics(source.clone(), ticker)).abort_handle());
         }
         let footprint = cluster.platform.footprint();
-        let meter =
-            footprint.map(|own| Arc::new(Mutex::new(InterferenceMeter::new(&own.processes, own.data.as_deref(), shared_disk))));
+        let meter = footprint
+            .map(|own| Arc::new(Mutex::new(InterferenceMeter::new(&own.processes, own.data.as_deref(), shared_disk))));
         tasks.push(tokio::spawn(sample_recorder(clock, sink.clone(), meter.clone())).abort_handle());
         Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw, meter }
     }

@@ -77,7 +77,8 @@ impl Observers {
         } else {
             Probes::default()
         };
-        let samplers = sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw, setting.shared_disk));
+        let samplers =
+            sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw, setting.shared_disk));
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
         let progress = (setting.show_progress)(LiveRun { clock, sink: sink.clone(), phase: phase.subscribe() });

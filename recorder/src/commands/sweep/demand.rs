@@ -27,7 +27,8 @@ pub(super) fn find_obstacle(spec: &RunSpec, cpus: usize) -> Option<String> {
         return Some("has a closed loop that only its CPUs limit".to_owned());
     };
     let members = f64::from(spec.cluster.nodes);
-    let renewals = workload.leases.as_ref().map_or(0.0, |leases| f64::from(leases.count) * 1e3 / leases.renew_ms as f64);
+    let renewals =
+        workload.leases.as_ref().map_or(0.0, |leases| f64::from(leases.count) * 1e3 / leases.renew_ms as f64);
     let requests = rate * f64::from(1 + workload.watchers) + renewals;
     let requests_max = REQUESTS_PER_CPU_MAX * cpus as f64 * 3.0 / members.max(3.0);
     let written_bytes = rate * members * (f64::from(workload.key_bytes) + f64::from(workload.value_bytes));

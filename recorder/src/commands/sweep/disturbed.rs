@@ -130,7 +130,8 @@ impl Reruns {
         if !self.is_enabled || (pending_ms == 0 && self.was_always_busy()) {
             return None;
         }
-        let sweep_ms = pending_ms + self.first_attempts.values().map(|attempt| attempt.took_ms).sum::<u64>() / self.jobs as u64;
+        let sweep_ms =
+            pending_ms + self.first_attempts.values().map(|attempt| attempt.took_ms).sum::<u64>() / self.jobs as u64;
         let left_ms = ((sweep_ms as f64 * EXTRA_TIME_SHARE) as u64).saturating_sub(self.extra_ms);
         let eligible = self.first_attempts.iter().filter(|(number, attempt)| {
             attempt.disturbed_ns > 0

@@ -57,8 +57,11 @@ pub(super) fn assign_cpus(sweep: &mut SweepManifest, args: &SweepCommand) -> Res
             return Ok(Vec::new());
         }
         None if has_begun => {
-            return Err(refuse(args, "this sweep's finished runs had all CPUs, so runs with fewer would not be comparable")
-                .hint("omit --jobs, or replace --resume with --force to start a new sweep"));
+            return Err(refuse(
+                args,
+                "this sweep's finished runs had all CPUs, so runs with fewer would not be comparable",
+            )
+            .hint("omit --jobs, or replace --resume with --force to start a new sweep"));
         }
         _ => topology.cpus_per_job(args.jobs),
     };
@@ -72,10 +75,13 @@ pub(super) fn assign_cpus(sweep: &mut SweepManifest, args: &SweepCommand) -> Res
     })?;
     let specs = sweep.runs.iter().map(|run| &run.spec);
     if specs.clone().any(|spec| spec.cluster.backend != Backend::Sandbox) {
-        return Err(refuse(args, "there is only one cluster of containers").hint("add --cluster sandbox, or omit --jobs"));
+        return Err(
+            refuse(args, "there is only one cluster of containers").hint("add --cluster sandbox, or omit --jobs")
+        );
     }
     if let Some(obstacle) = find_obstacle(specs, count) {
-        let cause = format!("with {} for each run, the jobs could change the results: {obstacle}", counted(count, "CPU"));
+        let cause =
+            format!("with {} for each run, the jobs could change the results: {obstacle}", counted(count, "CPU"));
         return Err(refuse(args, cause).hint("record this sweep without --jobs, or use a lower --rate or an --rtt"));
     }
     sweep.cpus_per_run = Some(count);

@@ -31,7 +31,9 @@ pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, ar
             counted(disturbed, "disturbed run")
         ))?;
     }
-    terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep) / args.jobs as u64)))
+    terminal::data_lines(
+        until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep) / args.jobs as u64)),
+    )
 }
 
 /// Fails if the sweep is very long and the user does not confirm it.

@@ -6,9 +6,9 @@ use std::time::Instant;
 use recorder_cluster::hosts;
 use recorder_engine::run::PlannedRun;
 use recorder_system::cpus::Cpus;
-use recorder_system::interference::SharedDisk;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::interference::SharedDisk;
 use recorder_system::{clock, units};
 use run_folder::in_words::counted;
 use run_folder::manifest::{Role, Status};
@@ -56,7 +56,14 @@ pub(super) struct RunningSweep<'a> {
 }
 
 impl<'a> RunningSweep<'a> {
-    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>, shares: Vec<Cpus>, shared_disk: Option<SharedDisk>) -> Result<Self> {
+    pub(super) fn new(
+        args: &'a SweepCommand,
+        file: &PlanFile,
+        series: Series,
+        until: Option<Until>,
+        shares: Vec<Cpus>,
+        shared_disk: Option<SharedDisk>,
+    ) -> Result<Self> {
         let places = &args.places;
         let mut reruns = Reruns::new(!args.keep_disturbed, places.data_folder(), args.jobs);
         reruns.inherit(&series.manifest, &places.dir)?;
@@ -100,9 +107,9 @@ impl<'a> RunningSweep<'a> {
 
     fn announce(&mut self) {
         let manifest = &self.series.manifest;
-        let sharing = manifest.cpus_per_run.map_or(String::new(), |cpus| {
-            format!(", {} at a time, each on {}", self.args.jobs, counted(cpus, "CPU"))
-        });
+        let sharing = manifest
+            .cpus_per_run
+            .map_or(String::new(), |cpus| format!(", {} at a time, each on {}", self.args.jobs, counted(cpus, "CPU")));
         terminal::line(format_args!(
             "sweep {}: {} of {} to record{sharing}, about {}",
             manifest.id,
@@ -157,7 +164,8 @@ impl<'a> RunningSweep<'a> {
 
     /// Returns the runs that this process has yet to launch.
     fn pending(&self) -> Vec<&SweepRun> {
-        let untried = self.runs().iter().filter(|run| run.finished().is_none() && !self.tried.contains_key(&run.number));
+        let untried =
+            self.runs().iter().filter(|run| run.finished().is_none() && !self.tried.contains_key(&run.number));
         untried.filter(|run| !self.series.is_recording(run.number)).collect()
     }
 

@@ -57,7 +57,8 @@ fn with_unit(parts: &[&str], unit: Unit) -> Vec<String> {
 /// Returns the values of a key of the plan, from each time that its option was typed.
 pub(super) fn values(key: &str, texts: &[String]) -> Result<Vec<String>, OptionError> {
     let option = format!("--{key}");
-    let (declared, traits) = RunOptions::declaration(key).zip(KeyTraits::find(key))
+    let (declared, traits) = RunOptions::declaration(key)
+        .zip(KeyTraits::find(key))
         .ok_or_else(|| OptionError::new(&option, "is not an option of this version of the recorder"))?;
     if texts.is_empty() {
         return Ok(vec![true.to_string()]);

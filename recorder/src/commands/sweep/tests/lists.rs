@@ -138,7 +138,8 @@ fn experiments_of_a_list_are_those_of_its_values() {
 fn option_at_its_default_value_changes_nothing() {
     let base = "--fault delay --value 20ms";
     let plain = plan(base).unwrap().runs.len();
-    let from_plan = [("rate", "200"), ("duration", "25s"), ("warm-up", "1s"), ("attach", "target"), ("pacing", "constant")];
+    let from_plan =
+        [("rate", "200"), ("duration", "25s"), ("warm-up", "1s"), ("attach", "target"), ("pacing", "constant")];
     let from_help = [
         ("nodes", "3"),
         ("keys", "10000"),
@@ -153,11 +154,14 @@ fn option_at_its_default_value_changes_nothing() {
         ("tls", "off"),
         ("users", "off"),
     ];
-    let from_clap = RunOptions::keys().iter().filter(|key| **key != "fault" && **key != "warm-up").filter_map(|key| {
-        Some((*key, RunOptions::declaration(key)?.get_default_values().first()?.to_str()?))
-    });
-    let options = from_plan.into_iter().chain(from_help).chain(from_clap).map(|(key, value)| format!("--{key}={value}"));
-    let shrinking: Vec<_> = options.filter(|option| plan(&format!("{base} {option}")).unwrap().runs.len() != plain).collect();
+    let from_clap = RunOptions::keys()
+        .iter()
+        .filter(|key| **key != "fault" && **key != "warm-up")
+        .filter_map(|key| Some((*key, RunOptions::declaration(key)?.get_default_values().first()?.to_str()?)));
+    let options =
+        from_plan.into_iter().chain(from_help).chain(from_clap).map(|(key, value)| format!("--{key}={value}"));
+    let shrinking: Vec<_> =
+        options.filter(|option| plan(&format!("{base} {option}")).unwrap().runs.len() != plain).collect();
     assert_eq!(shrinking, [""; 0]);
     assert_eq!((plain, plan(&format!("{base} --rate 201")).unwrap().runs.len()), (8, 1));
 }
