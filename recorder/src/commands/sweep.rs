@@ -84,7 +84,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     if !args.yes {
         preview::confirm_if_long(&manifest, until.as_ref(), args.jobs)?;
     }
-    let shared_disk = jobs::probe_disk(args)?;
+    let shared_machine = jobs::probe_disk(&manifest, args)?;
     requirements::create_folders(&args.places)?;
     let lock = match (whole, lock) {
         (Some(whole), _) => whole.begin(results)?,
@@ -92,7 +92,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         (None, None) => SweepLock::take(results)?,
     };
     let series = Series::open(&cluster.pin(&args.places), manifest, lock)?;
-    RunningSweep::new(args, &source.file, series, until, shares, shared_disk)?.record()
+    RunningSweep::new(args, &source.file, series, until, shares, shared_machine)?.record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {

@@ -7,7 +7,7 @@ use recorder_engine::run::PlannedRun;
 use recorder_engine::run::source::{ClusterOptions, ClusterSource};
 use recorder_faults::faults::{Mechanism, kinds};
 use recorder_system::error::{ErrorKind, Result};
-use recorder_system::interference::SharedDisk;
+use recorder_system::interference::SharedMachine;
 use recorder_system::runtime;
 use recorder_system::signals::{self, Signals};
 
@@ -25,8 +25,8 @@ use run_folder::spec::FaultSpec;
 pub(crate) struct Batch {
     /// The runs, each with the message at its end.
     pub runs: Vec<(PlannedRun, EndMessage)>,
-    /// The disk, if other batches are recorded concurrently.
-    pub shared_disk: Option<SharedDisk>,
+    /// Present in a sweep with `--jobs`.
+    pub shared_machine: Option<SharedMachine>,
 }
 
 /// What is printed after a run.
@@ -44,7 +44,7 @@ pub(crate) enum EndMessage {
 
 impl Batch {
     pub(crate) fn new(runs: Vec<(PlannedRun, EndMessage)>) -> Self {
-        Self { runs, shared_disk: None }
+        Self { runs, shared_machine: None }
     }
 
     /// Returns a batch of one run.
@@ -131,7 +131,7 @@ impl Batch {
                 signals: signals.clone(),
                 show_progress: &|run| Box::new(Progress::start(&planned.spec, run, sweep_progress)),
                 keeps_cluster,
-                shared_disk: self.shared_disk,
+                shared_machine: self.shared_machine,
             };
             let writer = BackgroundWriter::start()?;
             let result = run::run(planned, &setting, kept).await;

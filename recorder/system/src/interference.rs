@@ -5,6 +5,7 @@
 
 mod counters;
 mod own_processes;
+mod saturation;
 mod scheduler;
 
 use std::path::Path;
@@ -14,6 +15,7 @@ use run_folder::interference::{Episode, Interference, Resource};
 
 use self::counters::{Counters, DiskCounters, Machine};
 use self::own_processes::OwnProcesses;
+pub use self::saturation::wait_for_saturation;
 
 /// Share of the CPUs that other programs, or other virtual machines, must use to disturb a run.
 const CPU_SHARE_MIN: f64 = 0.2;
@@ -33,18 +35,18 @@ const SHARED_WRITE_SLACK: Duration = Duration::from_millis(1);
 /// With less traffic of others, a slow disk is not their doing.
 const SHARED_BYTES_PER_S_MIN: f64 = 0.5e6;
 
-/// The disk of a run that is recorded concurrently with others.
+/// The machine of a run that has only a share of its CPUs, and whose disk other jobs use too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SharedDisk {
+pub struct SharedMachine {
     /// How many runs use it.
     pub jobs: usize,
     /// The time of a write and its sync under the load of one run.
     pub sync_time: Duration,
 }
 
-impl SharedDisk {
+impl SharedMachine {
     /// Whether writes that take this long are slower than a single run's.
-    pub fn is_slow(self, write_time: Duration) -> bool {
+    pub fn is_disk_slow(self, write_time: Duration) -> bool {
         write_time > self.sync_time.mul_f64(SHARED_WRITE_FACTOR) + SHARED_WRITE_SLACK
     }
 }
@@ -88,10 +90,10 @@ pub struct InterferenceMeter {
 
 impl InterferenceMeter {
     /// Creates a meter for the disk with `data`. This process, those in `roots` and all their descendants are ours.
-    pub fn new(roots: &[i32], data: Option<&Path>, shared_disk: Option<SharedDisk>) -> Self {
+    pub fn new(roots: &[i32], data: Option<&Path>, shared_machine: Option<SharedMachine>) -> Self {
         let machine = Machine::new(data);
         Self {
-            history: History { shared_disk, ..History::new(machine.cpus()) },
+            history: History { shared_machine, ..History::new(machine.cpus()) },
             machine,
             own: OwnProcesses::new(roots),
         }
@@ -130,7 +132,7 @@ pub fn measure_now(data: Option<&Path>) -> Option<Interference> {
 #[derive(Debug)]
 struct History {
     cpus: usize,
-    shared_disk: Option<SharedDisk>,
+    shared_machine: Option<SharedMachine>,
     previous: Option<(i64, Counters)>,
     before_previous: Option<(i64, Counters)>,
     /// Bytes that our processes wrote, and that may still be in the page cache.
@@ -140,7 +142,14 @@ struct History {
 
 impl History {
     fn new(cpus: usize) -> Self {
-        Self { cpus, shared_disk: None, previous: None, before_previous: None, unflushed_bytes: 0, interference: None }
+        Self {
+            cpus,
+            shared_machine: None,
+            previous: None,
+            before_previous: None,
+            unflushed_bytes: 0,
+            interference: None,
+        }
     }
 
     fn add(&mut self, time_ns: i64, now: Counters) -> Option<OtherLoad> {
@@ -185,15 +194,15 @@ impl History {
 
     /// The traffic of other jobs is expected, and disturbs only if the disk has become slow.
     fn disk_threshold(&self, counters: Option<(DiskCounters, DiskCounters)>) -> f64 {
-        let (Some(shared_disk), Some((before, now))) = (self.shared_disk, counters) else {
+        let (Some(shared_machine), Some((before, now))) = (self.shared_machine, counters) else {
             return DISK_BYTES_PER_S_MIN;
         };
         let writes = now.writes.saturating_sub(before.writes).max(1);
         let write_time = Duration::from_millis(now.write_ms.saturating_sub(before.write_ms)).div_f64(writes as f64);
-        if shared_disk.is_slow(write_time) {
+        if shared_machine.is_disk_slow(write_time) {
             SHARED_BYTES_PER_S_MIN
         } else {
-            DISK_BYTES_PER_S_MIN * shared_disk.jobs as f64
+            DISK_BYTES_PER_S_MIN * shared_machine.jobs as f64
         }
     }
 
@@ -306,14 +315,14 @@ mod tests {
     }
 
     #[test]
-    fn other_jobs_disturb_only_while_the_disk_is_slow_or_has_more_traffic_than_they_explain() {
-        let shared_disk = Some(SharedDisk { jobs: 2, sync_time: Duration::from_millis(1) });
+    fn other_jobs_disturb_only_while_the_disk_is_disk_slow_or_has_more_traffic_than_they_explain() {
+        let shared_machine = Some(SharedMachine { jobs: 2, sync_time: Duration::from_millis(1) });
         let seconds = [(0, 0), (19, 2), (7, 4), (4, 9), (30, 1)].map(|(device_mb, write_ms)| {
             let mut counters = disk(2, device_mb, 0);
             counters.disk = counters.disk.map(|disk| DiskCounters { writes: 100, write_ms: 100 * write_ms, ..disk });
             counters
         });
-        let episodes = episodes_of(History { shared_disk, ..History::new(2) }, &seconds);
+        let episodes = episodes_of(History { shared_machine, ..History::new(2) }, &seconds);
         assert_eq!(episodes, [(Resource::Disk, 1, 2, 3e6), (Resource::Disk, 3, 4, 26e6)]);
     }
 

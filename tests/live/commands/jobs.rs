@@ -20,7 +20,7 @@ baselines = 1
 duration = "2s"
 warm-up = "0.3s"
 attach = "leader"
-rate = 100
+rate = 20
 
 [[experiment]]
 label = "delay{value.number}_full"
@@ -149,5 +149,25 @@ fn jobs_that_cannot_be_separated_are_refused_before_anything_starts() {
         let refused = run(&mut sweep(&place, options)).expect_code(2);
         assert!(refused.stderr.contains(cause), "{options}: {}", refused.stderr);
         assert!(!place.results().exists(), "{options}");
+    }
+}
+
+mod alone {
+    use super::*;
+
+    /// Each member's busy loop stands for a machine that is slower than the limits assume.
+    #[test]
+    fn run_that_saturates_its_cpu_fails_and_stops_the_sweep() {
+        let place = create_place();
+        let etcd = place.script(
+            "busy-etcd",
+            "[ \"$1\" = --version ] || timeout 20 sh -c 'while :; do :; done' &\nexec etcd \"$@\"",
+        );
+        let mut recorder = sweep(&place, &format!("plan.toml --jobs 2 --duration 10 --etcd {}", etcd.display()));
+        let stopped = run(&mut recorder).expect_code(3);
+        assert!(stopped.stderr.contains("--jobs would distort this run"), "{}", stopped.stderr);
+        assert_eq!(finished_labels(&place), [""; 0]);
+        assert_eq!(RunFolder::list(&place.results()).unwrap().len(), 2);
+        assert_nothing_left(place.path());
     }
 }

@@ -14,7 +14,7 @@ use members::MemberSampler;
 use raw::MemberFiles;
 use recorder_cluster::cluster::Cluster;
 use recorder_system::clock::RunClock;
-use recorder_system::interference::{InterferenceMeter, SharedDisk};
+use recorder_system::interference::{InterferenceMeter, SharedMachine};
 use recorder_system::{host_info, lock};
 use run_folder::Sample;
 use run_folder::interference::Interference;
@@ -43,7 +43,7 @@ impl Samplers {
         clock: RunClock,
         sink: &RowSink,
         raw: Option<MemberFiles>,
-        shared_disk: Option<SharedDisk>,
+        shared_machine: Option<SharedMachine>,
     ) -> Self {
         let members = MemberSampler::new(cluster, clock, sink, raw.clone());
         let mut tasks = Vec::new();
@@ -56,8 +56,9 @@ impl Samplers {
             tasks.push(location.spawn(members.clone().sample_metrics(source.clone(), ticker)).abort_handle());
         }
         let footprint = cluster.platform.footprint();
-        let meter = footprint
-            .map(|own| Arc::new(Mutex::new(InterferenceMeter::new(&own.processes, own.data.as_deref(), shared_disk))));
+        let meter = footprint.map(|own| {
+            Arc::new(Mutex::new(InterferenceMeter::new(&own.processes, own.data.as_deref(), shared_machine)))
+        });
         tasks.push(tokio::spawn(sample_recorder(clock, sink.clone(), meter.clone())).abort_handle());
         Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw, meter }
     }

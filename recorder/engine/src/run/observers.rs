@@ -8,6 +8,7 @@ use recorder_cluster::cluster::Cluster;
 use recorder_faults::faults::{placement, target};
 use recorder_system::clock::RunClock;
 use recorder_system::error::{Error, Result};
+use recorder_system::interference::wait_for_saturation;
 use recorder_system::signals::first_signal;
 use recorder_system::stall_detector::StallDetector;
 use run_folder::spec::{FaultSpec, RunSpec, Scope};
@@ -77,8 +78,8 @@ impl Observers {
         } else {
             Probes::default()
         };
-        let samplers =
-            sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw, setting.shared_disk));
+        let samplers = sample_interval
+            .map(|interval| Samplers::start(cluster, interval, clock, sink, raw, setting.shared_machine));
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
         let progress = (setting.show_progress)(LiveRun { clock, sink: sink.clone(), phase: phase.subscribe() });
@@ -88,7 +89,10 @@ impl Observers {
     /// Waits for the first event that ends the run early.
     pub(super) async fn first_trouble(&self, scenario: &Scenario<'_>, app: Option<&App>) -> Error {
         let Scenario { cluster, recording, setting, .. } = *scenario;
+        let confined = setting.shared_machine.and_then(|_| cluster.platform.footprint());
+        let saturation = OptionFuture::from(confined.as_ref().map(|own| wait_for_saturation(&own.processes)));
         tokio::select! {
+            Some(error) = saturation => error,
             error = member_failure(cluster) => error,
             error = cluster.run_out_of_room() => error,
             error = reported(recording.failure()) => error,

@@ -9,7 +9,7 @@ use recorder_cluster::etcd::{Program, member_name};
 use recorder_faults::faults::{congestion_control, target};
 use recorder_system::data_dir;
 use recorder_system::error::{Error, ErrorKind, Result};
-use recorder_system::interference::SharedDisk;
+use recorder_system::interference::SharedMachine;
 use recorder_system::reporter;
 use recorder_system::signals::{Signals, unless_interrupted};
 use run_folder::RunFolder;
@@ -34,8 +34,8 @@ pub struct Setting<'a> {
     pub show_progress: &'a dyn Fn(LiveRun) -> Box<dyn Any>,
     /// Whether the cluster stays up for another run.
     pub keeps_cluster: bool,
-    /// The disk, if other runs are recorded concurrently.
-    pub shared_disk: Option<SharedDisk>,
+    /// Present in a sweep with `--jobs`.
+    pub shared_machine: Option<SharedMachine>,
 }
 
 /// Starts everything that a run needs before its first operation, on the kept cluster or on a new one.

@@ -7,6 +7,10 @@ use run_folder::{Manifest, RunFolder, SweepManifest};
 
 /// Describes the gaps between the runs that began at or after `since_unix_ns`, superseded attempts included.
 pub(super) fn describe(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) -> Option<String> {
+    // Concurrent runs overlap.
+    if sweep.cpus_per_run.is_some() {
+        return None;
+    }
     let superseded = sweep.superseded_attempts(results).unwrap_or_default();
     let attempts = sweep.runs.iter().flat_map(|run| &run.attempts);
     let folders = attempts.filter_map(|attempt| RunFolder::open(&results.join(&attempt.run)).ok()).chain(superseded);

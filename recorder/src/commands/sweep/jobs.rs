@@ -5,7 +5,7 @@ use std::time::Duration;
 use recorder_system::cpus::{Cpus, Topology};
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::fsync_probe;
-use recorder_system::interference::SharedDisk;
+use recorder_system::interference::SharedMachine;
 use run_folder::in_words::counted;
 use run_folder::spec::Backend;
 use run_folder::{RunSpec, SweepManifest};
@@ -106,23 +106,23 @@ pub(super) fn suggest(sweep: &SweepManifest, args: &SweepCommand) -> Option<usiz
 }
 
 /// Measures the disk under the load of one job and of all, and refuses it if they slow each other down.
-pub(super) fn probe_disk(args: &SweepCommand) -> Result<Option<SharedDisk>> {
-    if args.jobs == 1 {
+pub(super) fn probe_disk(sweep: &SweepManifest, args: &SweepCommand) -> Result<Option<SharedMachine>> {
+    if sweep.cpus_per_run.is_none() {
         return Ok(None);
     }
-    let disk = SharedDisk { jobs: args.jobs, sync_time: time_syncs(args, 1)? };
+    let machine = SharedMachine { jobs: args.jobs, sync_time: time_syncs(args, 1)? };
     let shared_time = time_syncs(args, args.jobs)?;
-    if disk.is_slow(shared_time) {
+    if args.jobs > 1 && machine.is_disk_slow(shared_time) {
         let problem = format!(
             "the jobs would slow each other's disk: a sync takes {shared_time:.1?} instead of {:.1?}",
-            disk.sync_time
+            machine.sync_time
         );
         if !args.keep_disturbed {
             return Err(Error::environment(problem).hint("use fewer jobs, or a faster disk with --data-dir"));
         }
         terminal::line(format_args!("warning: {problem}"));
     }
-    Ok(Some(disk))
+    Ok(Some(machine))
 }
 
 fn time_syncs(args: &SweepCommand, jobs: usize) -> Result<Duration> {

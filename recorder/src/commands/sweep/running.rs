@@ -8,7 +8,7 @@ use recorder_engine::run::PlannedRun;
 use recorder_system::cpus::Cpus;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
-use recorder_system::interference::SharedDisk;
+use recorder_system::interference::SharedMachine;
 use recorder_system::{clock, units};
 use run_folder::in_words::counted;
 use run_folder::manifest::{Role, Status};
@@ -40,7 +40,7 @@ pub(super) struct RunningSweep<'a> {
     args: &'a SweepCommand,
     places: &'a Places,
     slots: Slots,
-    shared_disk: Option<SharedDisk>,
+    shared_machine: Option<SharedMachine>,
     /// Where filled databases are kept; absent if no run needs one.
     filled_databases: Option<DataDir>,
     series: Series,
@@ -62,7 +62,7 @@ impl<'a> RunningSweep<'a> {
         series: Series,
         until: Option<Until>,
         shares: Vec<Cpus>,
-        shared_disk: Option<SharedDisk>,
+        shared_machine: Option<SharedMachine>,
     ) -> Result<Self> {
         let places = &args.places;
         let mut reruns = Reruns::new(!args.keep_disturbed, places.data_folder(), args.jobs);
@@ -71,7 +71,7 @@ impl<'a> RunningSweep<'a> {
             args,
             places,
             slots: Slots::new(shares),
-            shared_disk,
+            shared_machine,
             filled_databases: None,
             series,
             until,
@@ -214,7 +214,7 @@ impl<'a> RunningSweep<'a> {
                 }
             }
         }
-        first.map(|_| Batch { runs, shared_disk: self.shared_disk })
+        first.map(|_| Batch { runs, shared_machine: self.shared_machine })
     }
 
     fn can_share_cluster(&self, one: &SweepRun, other: &SweepRun) -> bool {

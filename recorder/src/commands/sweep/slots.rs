@@ -5,8 +5,6 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use itertools::Itertools;
-use nix::sys::resource::{UsageWho, getrusage};
-use nix::sys::time::TimeValLike;
 use nix::unistd::Pid;
 use recorder_system::cpus::Cpus;
 use recorder_system::error::Result;
@@ -17,8 +15,6 @@ use crate::launch::{Batch, Outcome};
 use crate::series::Series;
 use crate::ui::terminal;
 
-/// A run that used this share of its CPUs' time was limited by them.
-const SATURATED_SHARE: f64 = 0.85;
 const REDRAW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A batch that has been launched.
@@ -36,8 +32,6 @@ pub(super) struct Slots {
     all_cpus: Cpus,
     free: Vec<Cpus>,
     jobs: Vec<Job>,
-    /// The CPU time of the jobs that have ended.
-    used_us: i64,
 }
 
 impl Slots {
@@ -48,7 +42,7 @@ impl Slots {
         }
         let all_cpus = Cpus::allowed();
         let free = if shares.is_empty() { vec![all_cpus.clone()] } else { shares };
-        Self { all_cpus, free, jobs: Vec::new(), used_us: children_cpu_us() }
+        Self { all_cpus, free, jobs: Vec::new() }
     }
 
     pub(super) fn has_room(&self) -> bool {
@@ -78,7 +72,6 @@ impl Slots {
         let job = self.jobs.extract_if(.., |job| job.process == process).next().expect("each process has a job");
         self.move_to(&job.cpus)?;
         self.free.push(job.cpus.clone());
-        self.warn_if_saturated(&job);
         Ok(Some((job, outcome)))
     }
 
@@ -89,20 +82,6 @@ impl Slots {
 
     fn move_to(&self, cpus: &Cpus) -> Result<()> {
         if *cpus == self.all_cpus { Ok(()) } else { cpus.confine() }
-    }
-
-    fn warn_if_saturated(&mut self, job: &Job) {
-        let earlier_us = std::mem::replace(&mut self.used_us, children_cpu_us());
-        let available_us = job.start.elapsed().as_micros() as f64 * job.cpus.0.len() as f64;
-        let share = (self.used_us - earlier_us) as f64 / available_us;
-        if job.cpus != self.all_cpus && share >= SATURATED_SHARE {
-            terminal::line(format_args!(
-                "warning: {} kept its CPUs {:.0} % busy, so its result may depend on --jobs\nhint: record a new sweep \
-                 without --jobs",
-                job.label(),
-                100.0 * share.min(1.0)
-            ));
-        }
     }
 
     /// Returns the time that the running jobs still need, added up.
@@ -125,8 +104,4 @@ impl Job {
     fn label(&self) -> &str {
         self.batch.runs[0].0.spec.label.as_str()
     }
-}
-
-fn children_cpu_us() -> i64 {
-    getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| (usage.user_time() + usage.system_time()).num_microseconds())
 }
