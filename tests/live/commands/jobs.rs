@@ -157,6 +157,7 @@ mod alone {
 
     /// Each member's busy loop stands for a machine that is slower than the limits assume.
     #[test]
+    #[ignore = "make test-all"]
     fn run_that_saturates_its_cpu_fails_and_stops_the_sweep() {
         let place = create_place();
         let etcd = place.script(
