@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use recorder_system::error::{Error, OptionError};
 use run_folder::manifest::Role;
-use run_folder::spec::{FaultKind, PendingDefaults, RunSpec, is_version};
+use run_folder::spec::{ClientPlace, FaultKind, PendingDefaults, RunSpec, is_version};
 use run_folder::sweep::Options;
 use run_folder::units::Amount;
 
@@ -124,7 +124,7 @@ impl<'a> Changes<'a> {
     fn plan_specs(&self, file: &PlanFile) -> Option<Vec<RunSpec>> {
         let file = PlanFile { repeat: Some(1), seed: Some(0), ..self.set_keys(file.clone(), false).ok()? };
         let mut specs: Vec<_> = SweepPlan::new(&file).ok()?.runs.into_iter().map(|run| run.spec).collect();
-        specs.iter_mut().for_each(|spec| spec.workload.defaults = PendingDefaults::default());
+        specs.iter_mut().for_each(fill_in_defaults);
         Some(specs)
     }
 
@@ -187,6 +187,15 @@ impl<'a> Changes<'a> {
             }
         }
         Ok(())
+    }
+}
+
+/// Gives what is left to the cluster the value that it has in the sandbox.
+fn fill_in_defaults(spec: &mut RunSpec) {
+    spec.workload.defaults = PendingDefaults::default();
+    spec.cluster.congestion_control.get_or_insert_default();
+    if spec.workload.client_at == ClientPlace::Auto {
+        spec.workload.client_at = ClientPlace::default();
     }
 }
 

@@ -27,6 +27,9 @@ fn experiments(plan: SweepPlan) -> BTreeSet<String> {
     runs.map(|run| format!("{:?}", RunSpec { label: Label::new("x").unwrap(), seed: 0, ..run.spec })).collect()
 }
 
+/// Options that only select runs of the default plan.
+const SELECTION: &str = "--fault delay --value 20ms";
+
 /// Values that options are tried with, besides the choices in their help.
 const SAMPLES: [&str; 24] = [
     "on",
@@ -88,14 +91,19 @@ fn experiments_of_a_list_are_those_of_its_values() {
         let choices = declared.get_possible_values();
         let (needed, own_values) = prerequisites(key);
         let mut tested = 0;
-        for base in ["--fault delay --value 20ms", "--fault delay --for 2s", "--fault none", "quick", "versions"] {
+        for base in [SELECTION, "--fault delay --for 2s", "--fault none", "quick", "versions"] {
             let plan_with = |texts: &[&str]| {
                 let mut words = split(&format!("{base} {needed}"));
                 if let Some(position) = words.iter().position(|word| *word == format!("--{key}")) {
                     words.drain(position..position + 2);
                 }
                 words.extend(texts.iter().map(|text| format!("--{key}={text}")));
-                plan_words(&words).map(experiments)
+                let mut plan = plan_words(&words)?;
+                // A list asks a question, which has no whole-run faults. Its default value alone asks none.
+                if base == SELECTION && !["fault", "value", "duration"].contains(&key) {
+                    plan.runs.retain(|run| !run.spec.label.as_str().ends_with("_full"));
+                }
+                Result::Ok(experiments(plan))
             };
             // A single etcd is the machine's, unless the plan has versions.
             if key == "etcd" && base != "versions" {
@@ -136,7 +144,7 @@ fn experiments_of_a_list_are_those_of_its_values() {
 /// The second half of law 18.
 #[test]
 fn option_at_its_default_value_changes_nothing() {
-    let base = "--fault delay --value 20ms";
+    let base = SELECTION;
     let plain = plan(base).unwrap().runs.len();
     let from_plan =
         [("rate", "200"), ("duration", "25s"), ("warm-up", "1s"), ("attach", "target"), ("pacing", "constant")];
