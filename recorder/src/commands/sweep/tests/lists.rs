@@ -92,7 +92,7 @@ fn experiments_of_a_list_are_those_of_its_values() {
         let (needed, own_values) = prerequisites(key);
         let mut tested = 0;
         for base in [SELECTION, "--fault delay --for 2s", "--fault none", "quick", "versions"] {
-            let plan_with = |texts: &[&str]| {
+            let plan_with = |texts: &[&str]| -> Result<_> {
                 let mut words = split(&format!("{base} {needed}"));
                 if let Some(position) = words.iter().position(|word| *word == format!("--{key}")) {
                     words.drain(position..position + 2);
@@ -103,7 +103,7 @@ fn experiments_of_a_list_are_those_of_its_values() {
                 if base == SELECTION && !["fault", "value", "duration"].contains(&key) {
                     plan.runs.retain(|run| !run.spec.label.as_str().ends_with("_full"));
                 }
-                Result::Ok(experiments(plan))
+                Ok(experiments(plan))
             };
             // A single etcd is the machine's, unless the plan has versions.
             if key == "etcd" && base != "versions" {
