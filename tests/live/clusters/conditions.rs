@@ -114,8 +114,9 @@ mod alone {
         {
             let [east, west] = ["east", "west"].map(|zone| if zone == clients { ",clients" } else { "" });
             let zones = format!("--zone east=etcd0,etcd1{east} --zone west=etcd2{west} --rtt east-west=60ms");
-            let recorded =
-                record(&place, &format!("{leader}_{clients}"), &format!("{zones} --leader {leader} --duration 3"));
+            // Two fsyncs in a row would add the speed of the machine's disk to the round trips.
+            let options = format!("{zones} --leader {leader} --duration 3 --etcd-flag unsafe-no-fsync");
+            let recorded = record(&place, &format!("{leader}_{clients}"), &options);
             assert_eq!(recorded.manifest.leaders.start, Some(if leader == "east" { 0 } else { 2 }));
             for (member, round_trips) in [0, 2].into_iter().zip(round_trips) {
                 let times_ms = recorded.times_at(member, 0.0, 3.0);
