@@ -82,7 +82,7 @@ pub(super) fn assign_cpus(sweep: &mut SweepManifest, args: &SweepCommand) -> Res
     if let Some(obstacle) = find_obstacle(specs, count) {
         let cause =
             format!("with {} for each run, the jobs could change the results: {obstacle}", counted(count, "CPU"));
-        return Err(refuse(args, cause).hint("record this sweep without --jobs, or use a lower --rate or an --rtt"));
+        return Err(refuse(args, cause).hint("use --jobs 1"));
     }
     sweep.cpus_per_run = Some(count);
     Ok(shares)
@@ -111,8 +111,8 @@ pub(super) fn probe_disk(sweep: &SweepManifest, args: &SweepCommand) -> Result<O
         return Ok(None);
     }
     let machine = SharedMachine { jobs: args.jobs, sync_time: time_syncs(args, 1)? };
-    let shared_time = time_syncs(args, args.jobs)?;
-    if args.jobs > 1 && machine.is_disk_slow(shared_time) {
+    let shared_time = if args.jobs > 1 { time_syncs(args, args.jobs)? } else { machine.sync_time };
+    if machine.is_disk_slow(shared_time) {
         let problem = format!(
             "the jobs would slow each other's disk: a sync takes {shared_time:.1?} instead of {:.1?}",
             machine.sync_time

@@ -120,7 +120,8 @@ impl<'a> RunningSweep<'a> {
         if self.time_left().ms >= SUGGESTION_MS_MIN
             && let Some(jobs) = jobs::suggest(manifest, self.args)
         {
-            terminal::line(format_args!("with --jobs {jobs}, it would take about {}", self.time_left().among(jobs)));
+            let time = self.time_left().among(jobs);
+            terminal::line(format_args!("with --jobs {jobs}, it would take about {time}, if the CPUs are fast enough"));
         }
         if let Some(until) = &mut self.until {
             let repeat_ms = self.estimator.repeat_ms(manifest) / self.args.jobs as u64;

@@ -99,8 +99,10 @@ fn experiments_of_a_list_are_those_of_its_values() {
                 }
                 words.extend(texts.iter().map(|text| format!("--{key}={text}")));
                 let mut plan = plan_words(&words)?;
-                // A list asks a question, which has no whole-run faults. Its default value alone asks none.
-                if base == SELECTION && !["fault", "value", "duration"].contains(&key) {
+                // A list asks a question, which has no whole-run faults. Its default value alone keeps the controls.
+                let has_controls = plan.runs.iter().any(|run| run.role == Role::Control);
+                let is_setting = !["fault", "value", "duration"].contains(&key);
+                if base == SELECTION && is_setting && has_controls && matches!(texts, [one] if !one.contains(',')) {
                     plan.runs.retain(|run| !run.spec.label.as_str().ends_with("_full"));
                 }
                 Ok(experiments(plan))
@@ -144,8 +146,7 @@ fn experiments_of_a_list_are_those_of_its_values() {
 /// The second half of law 18.
 #[test]
 fn option_at_its_default_value_changes_nothing() {
-    let base = SELECTION;
-    let plain = plan(base).unwrap().runs.len();
+    let plain = labels(SELECTION);
     let from_plan =
         [("rate", "200"), ("duration", "25s"), ("warm-up", "1s"), ("attach", "target"), ("pacing", "constant")];
     let from_help = [
@@ -168,10 +169,11 @@ fn option_at_its_default_value_changes_nothing() {
         .filter_map(|key| Some((*key, RunOptions::declaration(key)?.get_default_values().first()?.to_str()?)));
     let options =
         from_plan.into_iter().chain(from_help).chain(from_clap).map(|(key, value)| format!("--{key}={value}"));
-    let shrinking: Vec<_> =
-        options.filter(|option| plan(&format!("{base} {option}")).unwrap().runs.len() != plain).collect();
-    assert_eq!(shrinking, [""; 0]);
-    assert_eq!((plain, plan(&format!("{base} --rate 201")).unwrap().runs.len()), (8, 1));
+    let changing: Vec<_> = options.filter(|option| labels(&format!("{SELECTION} {option}")) != plain).collect();
+    assert_eq!(changing, [""; 0]);
+    assert_eq!(plain, "baseline delay20_full delay20_mid null_mid unusedlink_mid");
+    assert_eq!(plan(&format!("{SELECTION} --rate 200")).unwrap().runs.len(), 8);
+    assert_eq!(labels(&format!("{SELECTION} --rate 201")), "delay20_mid");
 }
 
 #[test]
