@@ -144,10 +144,8 @@ fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summar
 }
 
 fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summary {
-    let mut summary = Summary::new(operations, info).expect("a summary");
     let bootstrap = Bootstrap::new(info.phases, is_baseline, Pacing::Constant).with_service_times(true);
-    summary.add_intervals(operations, info, &bootstrap, Default::default()).expect("intervals");
-    summary
+    Summary::with_intervals(operations, info, Some(&bootstrap)).expect("a summary")
 }
 
 /// Reads a synthetic closed loop with a delay from `at_ms` on.

@@ -15,10 +15,13 @@
 
 pub(crate) mod causes;
 mod checked;
+mod needs;
+mod raw_rows;
 mod read;
 mod requested;
 mod run;
 pub mod select;
+mod streamed;
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -32,7 +35,7 @@ use findings::design::{
 };
 use findings::recording::Study;
 use findings::text::{enumerate, limits};
-pub use read::{Need, Needs};
+pub use needs::{Need, Needs};
 pub(crate) use requested::Requested;
 pub use run::{MemberSeries, Results, RunAnalysis};
 use run_folder::manifest::Role;

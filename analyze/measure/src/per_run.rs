@@ -15,10 +15,10 @@ pub mod factors;
 pub mod group_by;
 pub(crate) mod groups;
 pub mod interrupted;
+mod kind_fold;
 pub mod latency;
 pub mod percentiles;
 pub(crate) mod phase_groups;
-mod ranks;
 pub mod recovery;
 pub mod repeats;
 pub mod runs;
@@ -34,6 +34,7 @@ pub mod undisturbed;
 pub mod unusual;
 pub mod writes;
 
+pub use kind_fold::KindDetail;
 pub use phase_groups::{ALL_KINDS, place_of_kind};
 use polars::prelude::*;
 use run_folder::operation::{Outcome, Timing};
@@ -106,62 +107,35 @@ pub(crate) fn operations(frame: &DataFrame) -> PolarsResult<impl Iterator<Item =
         Ok(column) => codes(column.str()?, |kind| Ok(kinds.insert_full(kind).0 as u32))?,
         Err(_) => vec![kinds.insert_full("").0 as u32; frame.height()],
     };
-    let mut intended_ns = integers(frame, "intended_ns")?.data_views().flatten();
-    let mut ends_ns = integers(frame, "end_ns")?.data_views().flatten();
-    let mut starts_ns =
-        frame.column("start_ns").ok().map(Column::i64).transpose()?.map(|column| column.downcast_iter().flatten());
-    let mut endpoints =
-        frame.column("endpoint").ok().map(Column::i8).transpose()?.map(|column| column.downcast_iter().flatten());
-    // Zipping all six columns is several times slower, because the compiler stops inlining.
-    Ok(kind_indices.into_iter().zip(outcomes(frame)?).map_while(move |(kind_index, outcome)| {
-        Some(Operation {
-            kind: kinds[kind_index as usize],
-            kind_index: kind_index as usize,
-            intended_ns: *intended_ns.next()?,
-            start_ns: starts_ns.as_mut().and_then(|cells| cells.next()?.copied()),
-            end_ns: *ends_ns.next()?,
-            endpoint: endpoints.as_mut().and_then(|cells| cells.next()?.copied()),
-            outcome,
-        })
-    }))
+    let kinds: Arc<[&str]> = kinds.into_iter().collect();
+    let mut chunks = Vec::new();
+    let mut first_row = 0;
+    for chunk in frame.clone().split_chunks() {
+        let due_ns = integers(&chunk, "intended_ns")?.downcast_as_array().values().clone();
+        let ends_ns = integers(&chunk, "end_ns")?.downcast_as_array().values().clone();
+        let starts_ns = optional_array::<Int64Type>(&chunk, "start_ns")?;
+        let endpoints = optional_array::<Int8Type>(&chunk, "endpoint")?;
+        let outcomes = outcomes(&chunk)?;
+        let kinds = Arc::clone(&kinds);
+        let kind_indices = kind_indices[first_row..][..chunk.height()].to_vec();
+        first_row += chunk.height();
+        chunks.push((0..chunk.height()).map(move |row| Operation {
+            kind: kinds[kind_indices[row] as usize],
+            kind_index: kind_indices[row] as usize,
+            intended_ns: due_ns[row],
+            start_ns: starts_ns.as_ref().and_then(|cells| cells.get(row)),
+            end_ns: ends_ns[row],
+            endpoint: endpoints.as_ref().and_then(|cells| cells.get(row)),
+            outcome: outcomes[row],
+        }));
+    }
+    Ok(chunks.into_iter().flatten())
 }
 
-/// Which kinds of operation get a costly result.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum KindDetail {
-    /// Each kind, and their total.
-    #[default]
-    Each,
-    /// Each kind, without their total.
-    Parts,
-    /// Only the total, or the only kind.
-    Total,
-}
-
-/// Folds operations into one value for each kind, in the order of tables. The total comes last, and is named after the
-/// only kind if there is just one.
-fn fold_by_kind<T: Clone>(
-    frame: &DataFrame,
-    detail: KindDetail,
-    empty: &T,
-    add: impl Fn(&mut T, &Operation<'_>),
-) -> PolarsResult<Vec<(String, T)>> {
-    let mut names = PlIndexSet::default();
-    if let Ok(column) = frame.column("kind") {
-        codes(column.str()?, |kind| Ok(names.insert(kind)))?;
-    }
-    let has_parts = names.len() > 1 && detail != KindDetail::Total;
-    let mut parts: Vec<_> = names.iter().filter(|_| has_parts).map(|&kind| (kind.to_owned(), empty.clone())).collect();
-    let name = if names.len() == 1 { names[0] } else { ALL_KINDS };
-    let mut total = (!has_parts || detail == KindDetail::Each).then(|| (name.to_owned(), empty.clone()));
-    for operation in operations(frame)? {
-        for (_, value) in parts.get_mut(operation.kind_index).into_iter().chain(&mut total) {
-            add(value, &operation);
-        }
-    }
-    parts.sort_by_key(|(kind, _)| place_of_kind(kind));
-    parts.extend(total);
-    Ok(parts)
+/// Returns the cells of a column, if a frame of one chunk has it.
+fn optional_array<T: PolarsNumericType>(chunk: &DataFrame, name: &str) -> PolarsResult<Option<T::Array>> {
+    let Ok(column) = chunk.column(name) else { return Ok(None) };
+    Ok(Some(column.as_materialized_series().unpack::<T>()?.downcast_as_array().clone()))
 }
 
 /// Returns a code for each string of a column with few distinct ones. `code_of` is called only for strings that are not

@@ -10,17 +10,15 @@ mod listed;
 mod location;
 mod matches;
 mod missing;
+mod parallel;
 mod parts;
 mod run_info;
 mod selection;
 pub mod warnings;
 
 use std::iter;
-use std::num::NonZero;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
 use findings::cluster::ClusterHistory;
@@ -38,6 +36,7 @@ pub use listed::Listed;
 pub use location::{check_file, open_catalog, parent_dir};
 pub use matches::{Matches, find, latest_sweep};
 pub use missing::MissingRun;
+pub use parallel::each;
 pub use parts::incomplete_parts;
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -51,7 +50,7 @@ pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind};
 
 pub use crate::names::sort_by_likeness;
 pub use crate::study_file::{Decisions, STUDY_FILE};
-use crate::{Error, Message, Messages, OptionName, Result, interruption};
+use crate::{Error, Message, Messages, OptionName, Result};
 
 const KIND: &str = "kind";
 
@@ -314,12 +313,7 @@ impl Run {
     }
 
     /// Returns what findings are computed from.
-    pub fn recording(
-        &self,
-        phases: Phases,
-        cluster: &ClusterHistory,
-        options: RecordingOptions<'_>,
-    ) -> Result<Recording> {
+    pub fn recording(&self, phases: Phases, cluster: &ClusterHistory, options: RecordingOptions) -> Result<Recording> {
         let Self { folder, listed: Listed { manifest, faults, .. }, of_kind: kind, .. } = self;
         let source = RunSource { folder, manifest, faults, phases, cluster, kind: *kind, options };
         undamaged(&folder.operations_parquet(), || Ok(Recording::new(&source)?))
@@ -411,38 +405,4 @@ const PART_ROWS: usize = 1 << 17;
 fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {
     catch_unwind(AssertUnwindSafe(read))
         .unwrap_or_else(|_| Err(Error::unreadable(path)("the file is damaged and cannot be decoded")))
-}
-
-/// Limit on the memory: a run is held as a whole while it is processed.
-const THREADS_MAX: usize = 8;
-
-fn cpus() -> usize {
-    std::thread::available_parallelism().map_or(1, NonZero::get)
-}
-
-/// Applies `work` to every run (or folder) in parallel, on as many threads as there are CPUs, and returns the results
-/// in the order of the runs.
-pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync) -> Vec<Result<T>> {
-    let results: Vec<_> = runs.iter().map(|_| Mutex::new(None)).collect();
-    in_parallel(runs.len(), &|index| {
-        let result = interruption::check().and_then(|()| work(&runs[index]));
-        *results[index].lock().expect("one thread uses it") = Some(result);
-    });
-    results.into_iter().map(|result| result.into_inner().ok().flatten().expect("every run has a result")).collect()
-}
-
-/// Calls `work` once with each index below `count`. Not generic, so that the code of threads is compiled once.
-fn in_parallel(count: usize, work: &(dyn Fn(usize) + Sync)) {
-    let interruption = interruption::current();
-    let next = AtomicUsize::new(0);
-    let worker = || {
-        let indices = iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed)).take_while(|&index| index < count);
-        interruption::under(interruption.clone(), || indices.for_each(work));
-    };
-    std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..cpus().min(count).min(THREADS_MAX)).map(|_| scope.spawn(worker)).collect();
-        for thread in threads {
-            thread.join().unwrap_or_else(|panic| resume_unwind(panic));
-        }
-    });
 }

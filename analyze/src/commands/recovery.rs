@@ -1,7 +1,6 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
-use analyze_measure::per_run::KindDetail;
 use analyze_measure::per_run::recovery::{self, Rule};
 use analyze_measure::table_row::Cells;
 use analyze_read::load::Selection;
@@ -109,7 +108,7 @@ impl Query for Recovery {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rule = self.rule.rule()?;
-        let needs = Needs { recovery: rule, kinds: KindDetail::Total, ..Needs::new(&[Need::Recovery]) };
+        let needs = Needs { recovery: rule, ..Needs::new(&[Need::Recovery]) };
         let analysis = Analysis::load(selection, &needs, messages)?;
         messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
         let pooling = match self.by {

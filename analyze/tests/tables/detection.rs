@@ -1,6 +1,7 @@
 //! Tests with made-up runs for which the times of detection are known.
 
 use analyze_measure::per_run::detection::{Context, DetectionRow, NOT_LOW, SIGNS, row};
+use analyze_measure::per_run::recovery::Timelines;
 use analyze_read::load::RunInfo;
 use analyze_tables::text;
 use polars::prelude::*;
@@ -69,7 +70,9 @@ fn detected(operations: &DataFrame, rows: &[Row], changes: &[LeaderChange], from
         leader_changes: changes,
         leader_losses: &[],
     };
-    row(operations, &samples(rows), &facts(from_ns), &context).expect("a row")
+    let facts = facts(from_ns);
+    let timelines = Timelines::new([Ok(operations.clone())], &facts.phases, &[], false).expect("timelines");
+    row(operations, &timelines, &samples(rows), &facts, &context).expect("a row")
 }
 
 fn first(found: &DetectionRow, sign: &str) -> Option<f64> {

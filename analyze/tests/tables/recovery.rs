@@ -42,6 +42,10 @@ fn operations(rows: &[Planted]) -> DataFrame {
     .expect("a frame")
 }
 
+fn timelines(rows: &[Planted], facts: &RunInfo) -> Timelines {
+    Timelines::new([Ok(operations(rows))], &facts.phases, &[], true).expect("timelines")
+}
+
 /// Returns a run of 30 seconds with a fault from second 10 to second 20, or to the end.
 fn facts(to_ns: Option<i64>) -> RunInfo {
     let fault = FaultEvent {
@@ -62,14 +66,9 @@ fn facts(to_ns: Option<i64>) -> RunInfo {
 
 /// Returns the recovery of the last kind of operation: of all of them.
 fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RunRecovery {
-    let context = Context {
-        others: Default::default(),
-        members: &[],
-        is_open_loop,
-        leadership: &Leadership::default(),
-        kinds: Default::default(),
-    };
-    let mut rows = rows(&operations(planted), &facts(to_ns), &context, &Rule::default()).expect("rows");
+    let context = Context { others: Default::default(), is_open_loop, leadership: &Leadership::default() };
+    let facts = facts(to_ns);
+    let mut rows = rows(&timelines(planted, &facts), &facts, &context, &Rule::default());
     rows.pop().expect("a row")
 }
 
@@ -224,14 +223,8 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     assert_eq!((exact(to_end.throughput), to_end.throughput.map(|time| time.s().is_none())), (None, None));
     check_near(exact(to_end.longest_gap), 0.005, 1e-9);
     let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
-    let context = Context {
-        others: Default::default(),
-        members: &[],
-        is_open_loop: true,
-        leadership: &Leadership::default(),
-        kinds: Default::default(),
-    };
-    let none = recovery::rows(&operations(&rows), &facts, &context, &Rule::default()).expect("rows");
+    let context = Context { others: Default::default(), is_open_loop: true, leadership: &Leadership::default() };
+    let none = recovery::rows(&timelines(&rows, &facts), &facts, &context, &Rule::default());
     assert_eq!(none[0].why, Some("no fault period was recorded"));
     let closed = row_of(&rows, Some(20 * S), false);
     assert_eq!((exact(closed.backlog_drained), closed.backlog_drained.map(|time| time.s().is_none())), (None, None));
@@ -278,12 +271,13 @@ fn labels_tell_how_many_came_back() {
 #[test]
 fn the_curve_shows_what_the_table_says() {
     let rows = stalled(21 * S);
-    let curve = curve::rows(&operations(&rows), &facts(Some(20 * S)), &Rule::default()).expect("a curve");
+    let curve_until = |to_ns| curve::rows(&timelines(&rows, &facts(to_ns)), &facts(to_ns), &Rule::default());
+    let curve = curve_until(Some(20 * S));
     let at = |s: f64| curve.iter().find(|step| step.since_s == s).expect("steps begin at the fault's edges").ops_per_s;
     assert_eq!((at(-11.0), at(-5.0), at(0.5), at(2.0)), (200.0, 0.0, 0.0, 200.0));
     assert!(at(-10.0) < 200.0 && at(0.0) < 200.0);
     assert!(curve.iter().any(|step| step.under_way > 2000));
-    assert_eq!(curve::rows(&operations(&rows), &facts(None), &Rule::default()).expect("a curve"), []);
+    assert_eq!(curve_until(None), []);
 }
 
 #[test]

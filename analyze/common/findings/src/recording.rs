@@ -35,7 +35,6 @@ use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
 use crate::observe::resources::Resources;
 use crate::observe::stretches::StretchCollector;
-use crate::observe::summary::Summarizer;
 use crate::observe::{Observations, PhaseLevels, Quantity, watches, why_unsampled};
 
 /// A run to read.
@@ -54,18 +53,16 @@ pub struct RunSource<'a> {
     /// The only kind of operation that counts; by default all kinds of the mix.
     pub kind: Option<Kind>,
     /// How much of it to read.
-    pub options: RecordingOptions<'a>,
+    pub options: RecordingOptions,
 }
 
 /// How much of a run is read.
 #[derive(Debug, Clone, Copy)]
-pub struct RecordingOptions<'a> {
+pub struct RecordingOptions {
     /// Whether its numbers get intervals, which answers need.
     pub has_intervals: bool,
     /// What counts as recovered. Without it, recovery and outages are not observed, which saves time and memory.
     pub recovery: Option<Rule>,
-    /// The analyzer's summary of its requests. Without it, they are summarised here.
-    pub summary: Option<&'a BTreeMap<Phase, PhaseLevels>>,
 }
 
 impl RunSource<'_> {
@@ -125,7 +122,7 @@ impl Recording {
         let faults = &reader::faults(folder)?;
         let phases = reader::phases(folder, manifest)?;
         let cluster = &ClusterHistory::read(folder, manifest, faults, phases.end_ns())?;
-        let options = RecordingOptions { has_intervals: true, recovery: Some(Rule::default()), summary: None };
+        let options = RecordingOptions { has_intervals: true, recovery: Some(Rule::default()) };
         Self::new(&RunSource { folder, manifest, faults, phases, cluster, kind: None, options })
     }
 
@@ -149,19 +146,17 @@ impl Recording {
             timeline.reserve(manifest.rows.operations);
         }
         let is_selected = |kind| source.is_selected(kind);
-        let summarizer = if options.summary.is_some() { Summarizer::without_times() } else { Summarizer::default() };
-        let summary =
-            RunSummary::read_with(folder, manifest, compared, summarizer, is_selected, |endpoint, kind, request| {
-                groups.add(endpoint, kind, request);
-                stretches.add(endpoint, kind, request);
-                if options.has_intervals {
-                    bootstrap.add(&mut tally, request);
-                }
-                if options.recovery.is_some() {
-                    writes.add(kind, request);
-                    timeline.add(endpoint, request);
-                }
-            })?;
+        let summary = RunSummary::read_with(folder, manifest, compared, is_selected, |endpoint, kind, request| {
+            groups.add(endpoint, kind, request);
+            stretches.add(endpoint, kind, request);
+            if options.has_intervals {
+                bootstrap.add(&mut tally, request);
+            }
+            if options.recovery.is_some() {
+                writes.add(kind, request);
+                timeline.add(endpoint, request);
+            }
+        })?;
         let watchers = if source.kind.is_none() { watches::read(folder, manifest, faults, phases)? } else { None };
         let groups = groups.finish().with_watchers(watchers);
         let intervals =
@@ -174,12 +169,7 @@ impl Recording {
         };
         let levels = Phase::ALL.into_iter().filter_map(|phase| {
             let drawn = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, intervals)| *intervals);
-            let drawn = drawn.unwrap_or_default();
-            let mut levels = summary.levels(phase, drawn)?.with_failures(&failures, phase);
-            if let Some(given) = options.summary.and_then(|summary| summary.get(&phase)) {
-                let times = given.times.with_intervals(drawn.response);
-                levels = PhaseLevels { due: given.due, ok: given.ok, ops_per_s: given.ops_per_s, times, ..levels };
-            }
+            let levels = summary.levels(phase, drawn.unwrap_or_default())?.with_failures(&failures, phase);
             Some((phase, PhaseLevels { pinned: groups.pinned(phase), ..levels }))
         });
         let mut run = Self {
@@ -212,8 +202,7 @@ impl Recording {
         run.events.set_moments(&failures);
         cluster.observe(manifest, &phases, &mut run.events);
         if has_fault && let Some(rule) = options.recovery {
-            let gaps_ns = writes.gaps_ns(&compared);
-            writes.observe(&gaps_ns, &phases, &cluster.elections_ns(), &mut run.events);
+            writes.observe(&compared, &phases, &cluster.elections_ns(), &mut run.events);
             run.observe_recovery(source, timeline, &rule)?;
         }
         Ok(run)

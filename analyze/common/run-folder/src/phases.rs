@@ -23,6 +23,8 @@
 mod clock_step;
 mod windows;
 
+use std::ops::Range;
+
 pub use clock_step::ClockStep;
 pub use windows::own_windows;
 
@@ -313,6 +315,15 @@ impl Phases {
             _ => 0,
         };
         Some(self.clamp(start_ns))
+    }
+
+    /// Returns the time of a measured phase. An operation that is due and ends in it counts only there. It is empty for the
+    /// warm-up and for edges.
+    pub fn interior_ns(&self, phase: Phase) -> Range<i64> {
+        match (self.start_of(phase), self.end_of(phase)) {
+            (Some(start_ns), Some(end_ns)) if phase != Phase::WarmUp => start_ns..end_ns,
+            _ => 0..0,
+        }
     }
 
     /// Returns the length of a phase in seconds. Guard bands are counted for [`Phase::Edge`] and [`Phase::All`] only.

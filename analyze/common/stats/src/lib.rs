@@ -10,6 +10,7 @@ use statrs::distribution::{Beta, ContinuousCDF, DiscreteCDF, Hypergeometric};
 
 pub mod bootstrap;
 pub mod intervals;
+pub mod ranked;
 pub mod sorted;
 
 /// The quantiles that tables report, with their names in column names.
@@ -102,7 +103,7 @@ pub fn median(mut values: Vec<f64>) -> Option<f64> {
 mod tests {
     use polars::prelude::*;
 
-    use super::sorted::{Ranked, Sorted};
+    use super::ranked::Ranked;
     // The prelude of polars has a `quantile` too.
     use super::{quantile, *};
 
@@ -130,7 +131,7 @@ mod tests {
 
     #[test]
     fn nothing_has_no_quantile_and_no_mean() {
-        let nothing = Sorted::default();
+        let nothing = Ranked::default();
         assert_eq!((quantile(&[], 0.5), nothing.mean(), nothing.quantile(0.5)), (None, None, None));
     }
 

@@ -2,6 +2,7 @@
 
 use run_folder::Operation;
 use run_folder::operation::{Kind, Outcome};
+use stats::sorted::{bucket_sort, sort_almost_sorted};
 
 use super::watches_and_lock::WatchesAndLock;
 
@@ -174,16 +175,18 @@ impl History {
         self
     }
 
+    /// Orders indices by a time or a revision, and keeps the order of equal ones.
     fn ordered(&self, is_wanted: impl Fn(&Entry) -> bool, key: impl Fn(&Entry) -> i64) -> Vec<u32> {
-        self.sort((0..self.entries.len() as u32).filter(|&at| is_wanted(self.at(at))), key)
+        let mut indices = self.indices(is_wanted);
+        sort_almost_sorted(&mut indices, |&at| key(self.at(at)));
+        indices
     }
 
-    /// Sorts indices by a key of their entries, and keeps the order of equal ones.
-    pub(super) fn sort(&self, indices: impl Iterator<Item = u32>, key: impl Fn(&Entry) -> i64) -> Vec<u32> {
-        let mut sorted = Vec::with_capacity(self.entries.len());
-        sorted.extend(indices);
-        stats::sorted::bucket_sort(&mut sorted, |&at| key(self.at(at)));
-        sorted
+    /// Returns the indices of the entries that have a revision, ordered by key and then by revision.
+    pub(super) fn by_key(&self) -> Vec<u32> {
+        let mut indices = self.by_revision.clone();
+        bucket_sort(&mut indices, |&at| self.at(at).key.into());
+        indices
     }
 
     /// Returns the indices of the entries that certainly wrote their key, ordered by revision.

@@ -42,7 +42,7 @@ pub(super) struct Deletes {
 /// Checks all keys. Returns the findings of [`Check::Reads`], [`Check::CompareAndSwap`], [`Check::Origins`] and, where the
 /// final state is known, [`Check::FinalState`].
 pub(super) fn judge(history: &History, references: References<'_>) -> (Vec<Finding>, Deletes) {
-    let acknowledged = history.sort(history.by_revision.iter().copied(), |entry| entry.key.into());
+    let acknowledged = history.by_key();
     let mut unknown = history.indices(|entry| !entry.is_ok() && entry.is_logged());
     unknown.sort_by_key(|&at| history.at(at).key);
     let puts = history.puts();

@@ -1,9 +1,8 @@
 //! Checks real-time order with one pass over starts and ends, which compares each operation with all that had ended
 //! before it began.
 
-use std::collections::HashSet;
-
 use findings::StaleReads;
+use polars::prelude::PlHashSet;
 use run_folder::operation::Kind;
 
 use super::history::{Entry, History};
@@ -48,7 +47,7 @@ fn compare_in_real_time<'a>(
 ///
 /// A serializable read returns a revision that the store has reached, so it constrains later operations. It is not
 /// constrained itself.
-pub(super) fn revisions(history: &History, revision_before: Option<i64>, deletes: &HashSet<u32>) -> Finding {
+pub(super) fn revisions(history: &History, revision_before: Option<i64>, deletes: &PlHashSet<u32>) -> Finding {
     let (mut on, mut violations) = (Counted::default(), Violations::default());
     let revision = |entry: &Entry| entry.has_revision().then_some((0, entry.revision));
     let before_all = Highest { value: revision_before.unwrap_or(0), entry: None };
@@ -57,7 +56,7 @@ pub(super) fn revisions(history: &History, revision_before: Option<i64>, deletes
             return;
         }
         on.add(entry.kind);
-        let writes = entry.has_put() || deletes.contains(&at);
+        let writes = entry.has_put() || (entry.kind == Kind::Delete && deletes.contains(&at));
         if entry.revision < before.value || (writes && entry.revision == before.value) {
             violations.add(|| match before.entry {
                 Some(earlier) => format!("revisions are out of order: {earlier} finished before {entry} started"),

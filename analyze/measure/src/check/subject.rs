@@ -34,14 +34,12 @@ pub fn check_run(run: &Run, samples: &DataFrame, mut no_ops: Option<&mut NoOpCou
 
 /// Runs only the checks that can find a wrong answer.
 pub(crate) fn check_responses(run: &Run, no_ops: &mut NoOpCounter<'_>) -> Result<Vec<Finding>> {
-    run.release_memory();
     let mut history = History::with_capacity(run.listed.manifest.rows.operations);
     run.each_operation(|row| {
         history.push(row);
         no_ops.add(row);
     })?;
     let history = history.sorted();
-    run.release_memory();
     Ok(judge_responses(&history, &read_subject(run)?))
 }
 

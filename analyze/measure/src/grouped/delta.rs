@@ -10,7 +10,7 @@ use super::pool::first_row_text;
 use super::{Grouping, OperationKey, PooledRun};
 use crate::per_run::phase_groups::{is_of_mix, kind_order};
 use crate::per_run::summary::{self, Group, Summary, SummaryRow};
-use crate::per_run::{ALL_KINDS, KindDetail, group_by, stack};
+use crate::per_run::{ALL_KINDS, group_by, stack};
 
 /// Factors that are columns of the table, and never differ within one of its rows.
 const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep", "fault", "fault_value", "etcd"];
@@ -43,8 +43,8 @@ pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<
         let is_in_mix: BooleanChunked =
             operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
         let mix = operations.filter(&is_in_mix)?;
-        let mut summary = if mix.height() > 0 { Summary::new(&mix, info)? } else { Summary::default() };
-        summary.add_intervals(&mix, info, &bootstrap, KindDetail::Each)?;
+        let mut summary =
+            if mix.height() > 0 { Summary::with_intervals(&mix, info, Some(&bootstrap))? } else { Summary::default() };
         // Plots draw only totals, so the only kind of a group is also its total.
         if has_total && !keys.contains(&"kind") && summary.main_kind() != ALL_KINDS {
             summary.rows.extend(as_total(&summary.rows));

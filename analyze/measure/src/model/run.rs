@@ -1,5 +1,7 @@
 //! What the model keeps of one run.
 
+use std::sync::{Mutex, MutexGuard};
+
 use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::SetupLimit;
 use findings::app::AppSummary;
@@ -133,6 +135,11 @@ pub struct Results {
     pub throughput_line: Requested<Vec<ThroughputRow>>,
     /// The undisturbed seconds of phases.
     pub undisturbed: Requested<Vec<UndisturbedPhase>>,
+}
+
+/// Gives a thread access to the results. In an assignment to a field, the value is computed before the lock is taken.
+pub(super) fn lock(results: &Mutex<Results>) -> MutexGuard<'_, Results> {
+    results.lock().expect("no thread panics in an assignment")
 }
 
 /// The time series of a run's members.

@@ -47,9 +47,18 @@ impl<'a> BinGroups<'a> {
         let outcomes = outcomes(chunk)?;
         let mut index = bins.sequential_index();
         let mut rows = Vec::new();
+        // The time of a recent operation's bin and phase. Most operations begin and end in it.
+        let mut interior_ns = 0..0;
         for (row, &outcome) in outcomes.iter().enumerate() {
+            if interior_ns.contains(&due_ns[row]) && interior_ns.contains(&ends_ns[row]) {
+                continue;
+            }
+            let end_index = index(ends_ns[row]);
+            let bin_ns = end_index.and_then(|index| bins.span_ns(index)).unwrap_or_default();
+            let phase_ns = info.phases.interior_ns(info.phases.of(ends_ns[row]));
+            interior_ns = bin_ns.start.max(phase_ns.start)..bin_ns.end.min(phase_ns.end);
             let time_ns = info.phases.operation_time_ns(due_ns[row], ends_ns[row], outcome == Outcome::Ok);
-            if index(time_ns) != index(ends_ns[row]) {
+            if index(time_ns) != end_index {
                 rows.push(row as IdxSize);
             }
         }
@@ -91,12 +100,12 @@ impl<'a> BinGroups<'a> {
 
     /// Returns a row for each bin, and within it for each of these groups.
     pub(super) fn rows<Row>(&self, keys: &[GroupKey], row: impl Fn(BinColumns, &Requests) -> Row) -> Vec<Row> {
-        let empty = Requests::default();
         let mut rows = Vec::new();
         for index in 0..self.bin_count() {
             let bin = BinColumns::new(index, &self.runs);
             for key in keys {
-                rows.push(row(bin, self.groups.requests.get(&(key.clone(), index as u32)).unwrap_or(&empty)));
+                let requests = self.groups.requests.get(&(key.clone(), index as u32)).cloned().unwrap_or_default();
+                rows.push(row(bin, &requests.rank()));
             }
         }
         rows

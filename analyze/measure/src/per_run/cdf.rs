@@ -6,7 +6,6 @@ use run_folder::phases::Phase;
 
 use super::group_by::group_items;
 use super::phase_groups::{PhaseGroup, PhaseGroups};
-use super::ranks::take_ranks;
 use super::summary::main_kind_of;
 use super::{KindDetail, divide_exactly, stack};
 use crate::table_row::{Documented, documented};
@@ -55,14 +54,14 @@ pub(crate) fn quantiles(groups: &[PhaseGroup], names: DataFrame) -> PolarsResult
     let grid = fractions();
     let mut row_groups = Vec::new();
     let mut row_fractions = Vec::new();
-    let mut times_ns = ["response_due_ms", "service_ms"].map(|name| Int64Chunked::default().with_name(name.into()));
+    let mut times_ns = [Vec::new(), Vec::new()];
     for (index, group) in (0..).zip(groups) {
         let count = group.requests.counts.due() as usize;
         let supported = grid.iter().filter(|&&fraction| stats::is_supported(count, fraction));
         let (fractions, ranks): (Vec<f64>, Vec<usize>) =
             supported.filter_map(|&fraction| Some((fraction, stats::nearest_rank(count, fraction)?))).unzip();
-        for (column, taken) in times_ns.iter_mut().zip(group.requests.map_times(|_, ok_ns| take_ranks(ok_ns, &ranks))) {
-            column.append_owned(taken?)?;
+        for (column, ok_ns) in times_ns.iter_mut().zip([&group.requests.response_ns, &group.requests.service_ns]) {
+            column.extend(ok_ns.at_each(&ranks));
         }
         row_fractions.extend(fractions);
         row_groups.resize(row_fractions.len(), index);
@@ -76,8 +75,8 @@ pub(crate) fn quantiles(groups: &[PhaseGroup], names: DataFrame) -> PolarsResult
     let descriptions = names.columns().iter().chain(descriptions.columns());
     let mut columns = descriptions.map(|column| column.take(&row_groups)).collect::<PolarsResult<Vec<_>>>()?;
     columns.push(Column::new("fraction".into(), row_fractions));
-    for column in times_ns {
-        columns.push(divide_exactly(&column.into_column().rechunk(), 1e6)?);
+    for (name, times_ns) in ["response_due_ms", "service_ms"].into_iter().zip(times_ns) {
+        columns.push(divide_exactly(&Column::new(name.into(), times_ns), 1e6)?);
     }
     DataFrame::new(row_groups.len(), columns)
 }

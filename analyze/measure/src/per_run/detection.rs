@@ -36,7 +36,7 @@ use polars::prelude::*;
 use run_folder::leaders::LeaderChange;
 use signs::Signs;
 
-use super::recovery::{self, Rule, SinceInjection};
+use super::recovery::{self, Rule, SinceInjection, Timelines};
 use super::{ms, seconds};
 use crate::table_row::table_row;
 
@@ -125,6 +125,7 @@ table_row! {
 /// [`super::samples::COLUMNS_NEEDED`], both in any order.
 pub fn row(
     operations: &DataFrame,
+    timelines: &Timelines,
     samples: &DataFrame,
     facts: &RunInfo,
     context: &Context<'_>,
@@ -156,8 +157,7 @@ pub fn row(
         Some(won.filter_map(|loss| loss.new).find(|period| period.from_ns >= window.from_ns)?.leader)
     });
     let breach = breach::first(operations, facts, until_ns)?;
-    let (recovered_ns, bound_ns, recovered_why) = match recovery::since_injection(operations, facts, &Rule::default())?
-    {
+    let (recovered_ns, bound_ns, recovered_why) = match recovery::since_injection(timelines, facts, &Rule::default()) {
         SinceInjection::Unknown(why) => (None, None, Some(why)),
         SinceInjection::NotLow => (None, None, Some(NOT_LOW)),
         SinceInjection::Back(at_ns) => (Some(at_ns), None, None),

@@ -3,26 +3,15 @@
 //! It uses the eager functions of polars, because planning a lazy query takes longer than a small run's rows.
 
 use std::collections::BTreeMap;
-use std::panic::resume_unwind;
 
 use findings::summary::Counts;
 use polars::prelude::*;
+use polars_arrow::array::PrimitiveArray;
 use run_folder::operation::Outcome;
+use stats::ranked::{Ranked, Values};
 
 use super::group_by::group_rows;
 use super::{integers, outcomes};
-
-/// How a latency is measured.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Time {
-    /// From sending.
-    Service,
-    /// From the intended start.
-    ResponseDue,
-}
-
-/// Ranking this many times takes some milliseconds.
-const WORTH_A_THREAD: usize = 500_000;
 
 /// The value of a key, in the order of tables.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -39,7 +28,7 @@ pub(crate) type GroupKey = Vec<KeyValue>;
 pub(super) struct Groups<Slot> {
     keys: Vec<&'static str>,
     has_times: bool,
-    pub(super) requests: BTreeMap<(GroupKey, Slot), Requests>,
+    pub(super) requests: BTreeMap<(GroupKey, Slot), Requests<Values>>,
 }
 
 impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
@@ -71,7 +60,12 @@ impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
             let requests = self.requests.entry((key, slot)).or_default();
             requests.counts.add_many(outcome, rows.len() as u64);
             if let Some(times) = &times {
-                requests.add_times(times, &rows, outcome)?;
+                match rows {
+                    GroupsIndicator::Slice([first, length]) => {
+                        requests.add_times(times, first..first + length, outcome)?
+                    }
+                    GroupsIndicator::Idx((_, rows)) => requests.add_times(times, rows.iter().copied(), outcome)?,
+                }
             }
         }
         Ok(())
@@ -97,66 +91,72 @@ impl KeyValue {
 }
 
 /// The times of every row of a frame.
-struct Times {
-    pub(super) response_ns: Int64Chunked,
-    service_ns: Int64Chunked,
+struct Times<'a> {
+    due_ns: &'a [i64],
+    starts_ns: &'a PrimitiveArray<i64>,
+    ends_ns: &'a [i64],
 }
 
-impl Times {
-    fn new(operations: &DataFrame) -> PolarsResult<Self> {
-        let ends_ns = integers(operations, "end_ns")?;
+impl<'a> Times<'a> {
+    fn new(operations: &'a DataFrame) -> PolarsResult<Self> {
         Ok(Self {
-            response_ns: ends_ns - integers(operations, "intended_ns")?,
-            service_ns: ends_ns - operations.column("start_ns")?.i64()?,
+            due_ns: integers(operations, "intended_ns")?.cont_slice()?,
+            starts_ns: operations.column("start_ns")?.i64()?.downcast_as_array(),
+            ends_ns: integers(operations, "end_ns")?.cont_slice()?,
         })
     }
 }
 
-/// The operations of a group. A total shares the chunks of its parts.
+/// The operations of a group. Their times are [`Values`] while they are collected.
 #[derive(Clone, Default)]
-pub(super) struct Requests {
+pub(super) struct Requests<T = Ranked> {
     pub(super) counts: Counts,
-    pub(super) response_ns: Int64Chunked,
-    service_ns: Int64Chunked,
+    /// From the intended start.
+    pub(super) response_ns: T,
+    /// From sending.
+    pub(super) service_ns: T,
     /// How long those waited that were not acknowledged. The other times are of the acknowledged ones.
-    pub(super) failed_ns: Int64Chunked,
+    pub(super) failed_ns: T,
+}
+
+impl Requests<Values> {
+    fn add_times(
+        &mut self,
+        times: &Times<'_>,
+        rows: impl Iterator<Item = IdxSize>,
+        outcome: Outcome,
+    ) -> PolarsResult<()> {
+        for row in rows.map(|row| row as usize) {
+            let end_ns = times.ends_ns[row];
+            let response_ns = end_ns.saturating_sub(times.due_ns[row]);
+            if outcome != Outcome::Ok {
+                self.failed_ns.push(response_ns);
+                continue;
+            }
+            let Some(start_ns) = times.starts_ns.get(row) else {
+                polars_bail!(ComputeError: "invalid recording: a successful operation has no start_ns");
+            };
+            self.response_ns.push(response_ns);
+            self.service_ns.push(end_ns.saturating_sub(start_ns));
+        }
+        Ok(())
+    }
+
+    pub(super) fn rank(self) -> Requests {
+        Requests {
+            counts: self.counts,
+            response_ns: Ranked::new(self.response_ns),
+            service_ns: Ranked::new(self.service_ns),
+            failed_ns: Ranked::new(self.failed_ns),
+        }
+    }
 }
 
 impl Requests {
-    fn add_times(&mut self, times: &Times, rows: &GroupsIndicator<'_>, outcome: Outcome) -> PolarsResult<()> {
-        let response_ns = select(&times.response_ns, rows)?;
-        if outcome != Outcome::Ok {
-            return self.failed_ns.append_owned(response_ns);
-        }
-        let service_ns = select(&times.service_ns, rows)?;
-        polars_ensure!(!service_ns.has_nulls(), ComputeError: "invalid recording: a successful operation has no start_ns");
-        self.response_ns.append_owned(response_ns)?;
-        self.service_ns.append_owned(service_ns)
-    }
-
-    pub(super) fn merge(&mut self, other: &Self) -> PolarsResult<()> {
+    pub(super) fn merge(&mut self, other: &Self) {
         self.counts.merge(other.counts);
-        self.response_ns.append(&other.response_ns)?;
-        self.service_ns.append(&other.service_ns)?;
-        self.failed_ns.append(&other.failed_ns)
-    }
-
-    /// Computes a result from the response times, and one from the service times.
-    pub(super) fn map_times<T: Send>(&self, compute: impl Fn(Time, &Int64Chunked) -> T + Sync) -> [T; 2] {
-        if self.response_ns.len() < WORTH_A_THREAD {
-            return [compute(Time::ResponseDue, &self.response_ns), compute(Time::Service, &self.service_ns)];
-        }
-        // The runs of a sweep are handled in parallel. For a single long run, its two kinds of times are.
-        std::thread::scope(|scope| {
-            let service = scope.spawn(|| compute(Time::Service, &self.service_ns));
-            [compute(Time::ResponseDue, &self.response_ns), service.join().unwrap_or_else(|panic| resume_unwind(panic))]
-        })
-    }
-}
-
-fn select(times_ns: &Int64Chunked, rows: &GroupsIndicator<'_>) -> PolarsResult<Int64Chunked> {
-    match *rows {
-        GroupsIndicator::Slice([first, length]) => Ok(times_ns.slice(first.into(), length as usize)),
-        GroupsIndicator::Idx((_, indices)) => times_ns.take(indices.as_slice()),
+        self.response_ns.add(&other.response_ns);
+        self.service_ns.add(&other.service_ns);
+        self.failed_ns.add(&other.failed_ns);
     }
 }

@@ -4,12 +4,10 @@ use analyze_read::load::{Listed, RunInfo};
 use findings::Estimate;
 use findings::design::ExperimentName;
 use polars::prelude::*;
-use stats::sorted::Ranked;
 
 use super::bin_groups::BinGroups;
 use super::factors::ExperimentColumns;
 use super::groups::{GroupKey, Requests};
-use super::ranks::RankedTimes;
 use super::repeats::{self, Repeats};
 use super::time_bins::{BinColumns, RunBins, onsets_ns};
 use super::{NS_PER_S, ms};
@@ -63,12 +61,12 @@ impl LatencyRow {
     fn new(info: &RunInfo, deadline_ms: f64, bin: BinColumns, requests: &Requests) -> Self {
         let counts = requests.counts;
         let due = counts.due() as usize;
-        let [response_ns, service_ns] = requests.map_times(|_, ok_ns| RankedTimes::new(ok_ns));
-        let percentiles = QUANTILES.map(|(_, quantile)| Estimate::percentile(&response_ns, due, quantile, deadline_ms));
+        let Requests { response_ns, service_ns, .. } = requests;
+        let percentiles = QUANTILES.map(|(_, quantile)| Estimate::percentile(response_ns, due, quantile, deadline_ms));
         let first_bound = percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound));
         let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = percentiles.map(|found| Some(found?.value));
         let [service_p50_ms, service_p99_ms] =
-            [0.5, 0.99].map(|quantile| Some(Estimate::percentile(&service_ns, due, quantile, deadline_ms)?.value));
+            [0.5, 0.99].map(|quantile| Some(Estimate::percentile(service_ns, due, quantile, deadline_ms)?.value));
         Self {
             run: info.run.clone(),
             label: info.label.clone(),

@@ -4,7 +4,6 @@ use findings::Estimate;
 use polars::prelude::*;
 
 use super::phase_groups::PhaseGroup;
-use super::ranks::RankedTimes;
 
 const BOUND_FROM: &str = "response_due_bound_from";
 
@@ -44,12 +43,11 @@ impl Percentiles {
         }
         let mut bounds_from: Vec<_> =
             summary.column(BOUND_FROM)?.str()?.iter().map(|name| name.map(str::to_owned)).collect();
-        let ranked: Vec<_> = groups.iter().map(|group| RankedTimes::new(&group.requests.response_ns)).collect();
         for percent in added {
             let mut values_ms = Vec::new();
-            for ((group, ok_ns), bound_from) in groups.iter().zip(&ranked).zip(&mut bounds_from) {
+            for (group, bound_from) in groups.iter().zip(&mut bounds_from) {
                 let due = group.requests.counts.due() as usize;
-                let estimate = Estimate::percentile(ok_ns, due, percent / 100.0, deadline_ms);
+                let estimate = Estimate::percentile(&group.requests.response_ns, due, percent / 100.0, deadline_ms);
                 if estimate.is_some_and(|estimate| estimate.is_lower_bound) && !is_bound(percent, bound_from.as_deref())
                 {
                     *bound_from = Some(name(percent));

@@ -51,6 +51,11 @@ impl PhaseSlot {
         }
     }
 
+    #[inline]
+    fn within(phase: Phase) -> Self {
+        Self { phase, arrived_in: Some(phase), outlasted: None, has_outlasted_run: false }
+    }
+
     /// Whether the operation was due in the measured time, or ended in it.
     fn is_measured(self) -> bool {
         self.phase != Phase::WarmUp || self.arrived_in.is_some_and(|phase| phase != Phase::WarmUp)
@@ -94,14 +99,16 @@ impl PhaseGroup {
         (self.phase != Phase::Edge).then_some(self.in_flight)
     }
 
-    fn add(&mut self, slot: PhaseSlot, requests: &Requests) -> PolarsResult<()> {
+    fn add(&mut self, slot: PhaseSlot, requests: &Requests) {
         if slot.arrived_in.is_some_and(|arrived_in| self.phase.includes(arrived_in)) {
             self.arrived += requests.counts.ok;
         }
         if slot.is_in_flight_after(self.phase) {
             self.in_flight += requests.counts.due();
         }
-        if self.phase.includes(slot.phase) { self.requests.merge(requests) } else { Ok(()) }
+        if self.phase.includes(slot.phase) {
+            self.requests.merge(requests);
+        }
     }
 }
 
@@ -143,7 +150,15 @@ impl PhaseGroups {
         for chunk in operations.clone().split_chunks() {
             let due_ns = integers(&chunk, "intended_ns")?.cont_slice()?;
             let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
+            // Most operations begin and end in the same phase as the one before them.
+            let mut phase = Phase::WarmUp;
+            let mut interior_ns = 0..0;
             self.groups.add(&chunk, |row, outcome| {
+                if interior_ns.contains(&due_ns[row]) && interior_ns.contains(&ends_ns[row]) {
+                    return Some(PhaseSlot::within(phase));
+                }
+                phase = phases.of(due_ns[row]);
+                interior_ns = phases.interior_ns(phase);
                 let slot = PhaseSlot::new(phases, due_ns[row], ends_ns[row], outcome);
                 (!phases.is_cut() || slot.is_measured()).then_some(slot)
             })?;
@@ -154,8 +169,9 @@ impl PhaseGroups {
     /// Returns the groups by kind, phase and keys. Each has all phases of the runs, even without operations in them. The
     /// total of kinds is there if the mix has several, or if there are no operations at all.
     pub(crate) fn finish(self) -> PolarsResult<Vec<PhaseGroup>> {
+        let ranked: Vec<_> = self.groups.requests.into_iter().map(|(key, requests)| (key, requests.rank())).collect();
         let mut by_kind: BTreeMap<(String, GroupKey), Vec<(PhaseSlot, &Requests)>> = BTreeMap::new();
-        for ((key, slot), requests) in &self.groups.requests {
+        for ((key, slot), requests) in &ranked {
             let [key @ .., KeyValue::Text(kind)] = &key[..] else {
                 polars_bail!(ComputeError: "column kind contains unexpected null values");
             };
@@ -182,7 +198,7 @@ impl PhaseGroups {
                     arrived: 0,
                     in_flight: 0,
                 };
-                parts.iter().try_for_each(|&(slot, requests)| group.add(slot, requests))?;
+                parts.iter().for_each(|&(slot, requests)| group.add(slot, requests));
                 if self.lengths_s.contains_key(&phase) || group.requests.counts.due() + group.arrived > 0 {
                     groups.push(group);
                 }

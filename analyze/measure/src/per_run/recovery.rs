@@ -6,14 +6,15 @@
 mod backlog;
 pub mod curve;
 mod run;
+mod timelines;
 
 use findings::cluster::leader_periods::Leadership;
-use findings::members::Member;
 use findings::recovery::OtherRecoveries;
 pub use findings::recovery::{HOLD_S, RecoveryTime, Rule, SHARE_PERCENT};
 use findings::{Measure, Observation, Quantity, Subject};
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
+pub use timelines::Timelines;
 
 use crate::table_row::cells_by;
 
@@ -29,12 +30,8 @@ pub struct Context<'a> {
     pub is_open_loop: bool,
     /// The leaders over time; empty where members were not sampled.
     pub leadership: &'a Leadership,
-    /// The members, whose pinned clients must each recover.
-    pub members: &'a [Member],
     /// The recovery of watchers and lease holders.
     pub others: OtherRecoveries,
-    /// The kinds that get a row.
-    pub kinds: super::KindDetail,
 }
 
 /// The recovery of a run, for operations of one kind or of all. Times count from the fault's end.

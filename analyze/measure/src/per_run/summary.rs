@@ -10,12 +10,12 @@ use findings::flow::Backlog;
 use findings::summary::{Counts, Summarizer};
 use findings::{Estimate, PhaseLevels, Rate, ResponseTimes};
 use polars::prelude::*;
-use run_folder::phases::{Phase, Phases};
+use run_folder::phases::Phase;
 
-use super::groups::Time;
+use super::groups::Requests;
+use super::kind_fold::KindFold;
 use super::phase_groups::{PhaseGroup, PhaseGroups, is_of_mix};
-use super::ranks::RankedTimes;
-use super::{ALL_KINDS, KindDetail, fold_by_kind};
+use super::{ALL_KINDS, KindDetail};
 use crate::table_row::{enum_cells, table_row};
 
 enum_cells!(Phase);
@@ -148,8 +148,13 @@ pub struct Summary {
 impl Summary {
     /// Summarises operations, and judges their rate.
     pub fn new(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
+        Self::with_intervals(operations, info, None)
+    }
+
+    /// As [`Self::new`], with intervals if there is a bootstrap.
+    pub fn with_intervals(operations: &DataFrame, info: &RunInfo, bootstrap: Option<&Bootstrap>) -> PolarsResult<Self> {
         let mut summary = Self { group: Group::default(), rows: rows(operations, info)? };
-        summary.add_rates(operations, &info.phases, KindDetail::Each)?;
+        summary.judge([Ok::<_, PolarsError>(operations.clone())], info, bootstrap, KindDetail::Each)?;
         Ok(summary)
     }
 
@@ -173,35 +178,33 @@ impl Summary {
         Ok(())
     }
 
-    /// Adds whether these kinds kept their rate, and whether they piled up.
-    pub(crate) fn add_rates(&mut self, operations: &DataFrame, phases: &Phases, kinds: KindDetail) -> PolarsResult<()> {
-        let summarizers = fold_by_kind(operations, kinds, &Summarizer::without_times(), |kind, operation| {
-            kind.add(phases, operation.timing())
-        })?;
-        for (kind, summarizer) in summarizers {
+    /// Adds whether these kinds kept their rate, whether they piled up, and with a bootstrap their intervals. The draws
+    /// are not kept, because they would take 56 kB for each row.
+    pub(crate) fn judge<E: From<PolarsError>>(
+        &mut self,
+        parts: impl IntoIterator<Item = Result<DataFrame, E>>,
+        info: &RunInfo,
+        bootstrap: Option<&Bootstrap>,
+        kinds: KindDetail,
+    ) -> Result<(), E> {
+        let phases = &info.phases;
+        let mut fold = KindFold::new(kinds, (Summarizer::without_times(), bootstrap.map(Bootstrap::tally)));
+        for part in parts {
+            fold.add(&part?, |(summarizer, tally), operation| {
+                summarizer.add(phases, operation.timing());
+                if let (Some(bootstrap), Some(tally)) = (bootstrap, tally) {
+                    bootstrap.add(tally, operation.timing());
+                }
+            })?;
+        }
+        for (kind, (summarizer, tally)) in fold.finish() {
             let by_phase = summarizer.finish();
+            let drawn = bootstrap.zip(tally).map(|(bootstrap, tally)| bootstrap.intervals(&tally, info.deadline_ms));
+            let drawn: BTreeMap<_, _> = drawn.into_iter().flatten().collect();
             for row in self.rows.iter_mut().filter(|row| row.kind == kind) {
                 row.rate = Rate::new(phases, row.phase, &by_phase[&row.phase]);
                 row.backlog = by_phase[&row.phase].flow.backlog(phases, row.phase);
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds the intervals of these kinds. The draws are not kept, because they would take 56 kB for each row.
-    pub fn add_intervals(
-        &mut self,
-        operations: &DataFrame,
-        info: &RunInfo,
-        bootstrap: &Bootstrap,
-        kinds: KindDetail,
-    ) -> PolarsResult<()> {
-        let tallies = fold_by_kind(operations, kinds, &bootstrap.tally(), |tally, operation| {
-            bootstrap.add(tally, operation.timing())
-        })?;
-        for (kind, tally) in tallies {
-            for (phase, intervals) in bootstrap.intervals(&tally, info.deadline_ms) {
-                if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
+                if let Some(&intervals) = drawn.get(&row.phase) {
                     row.intervals = intervals;
                     row.response_times = row.response_times.with_intervals(intervals.response);
                     row.service_times = row.service_times.with_intervals(intervals.service);
@@ -234,15 +237,9 @@ impl Summary {
 
 impl SummaryRow {
     pub(crate) fn new(group: &PhaseGroup, info: &RunInfo, deadline_ms: f64) -> Self {
-        let counts = group.requests.counts;
-        let failed_ns = RankedTimes::new(&group.requests.failed_ns);
-        let [response_times, service_times] = group.requests.map_times(|time, ok_ns| {
-            let ok_ns = RankedTimes::new(ok_ns);
-            match time {
-                Time::ResponseDue => ResponseTimes::new(&ok_ns, &failed_ns, deadline_ms),
-                Time::Service => ResponseTimes::without_bulk(&ok_ns, &failed_ns, deadline_ms),
-            }
-        });
+        let Requests { counts, ref response_ns, ref service_ns, ref failed_ns } = group.requests;
+        let response_times = ResponseTimes::new(response_ns, failed_ns, deadline_ms);
+        let service_times = ResponseTimes::without_bulk(service_ns, failed_ns, deadline_ms);
         Self {
             run: info.run.clone(),
             label: info.label.clone(),

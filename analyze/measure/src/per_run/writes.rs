@@ -12,7 +12,7 @@ pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_n
 
 /// Whether operations of this kind go through the Raft log.
 pub fn is_write(kind: &str) -> bool {
-    Kind::ALL.iter().any(|known| known.is_write() && known.as_str() == kind)
+    Kind::named(kind).is_some_and(Kind::is_write)
 }
 
 /// The writes of all kinds in one phase.

@@ -117,8 +117,10 @@ fn describe_pinned(runs: &[&Listed]) -> Option<String> {
 
 fn different_machines(runs: &[&Listed]) -> Option<Message> {
     let hosts = runs.iter().filter(|run| run.manifest.imported.is_none()).map(|run| &run.manifest.host);
-    let machines =
-        group(hosts.map(|host| format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)), String::eq);
+    let machines = group(
+        hosts.map(|host| format!("{}, kernel {}, {}", host.cpu, host.kernel, counted(host.cores, "core"))),
+        String::eq,
+    );
     let counts = Vec::from_iter(machines.iter().map(|runs| format!("{} in {}", runs[0], counted(runs.len(), "run"))));
     (counts.len() > 1).then(|| {
         let summary = "the runs were recorded on different machines";

@@ -244,8 +244,7 @@ fn draw_phases(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let opened = select_panels(selection, options, messages)?;
-    let analysis =
-        Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Summary, Need::Recording]), messages)?;
+    let analysis = Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Recording]), messages)?;
     messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
     let picture = Plotter::new(&analysis, figure, messages).phases()?;
     let runs = levels::by_run(&analysis);

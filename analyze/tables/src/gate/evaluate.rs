@@ -161,7 +161,7 @@ pub fn needs(rules: &[Rule]) -> Needs {
                     needs.parts.push(Need::ServiceIntervals);
                 }
             }
-            Source::Recovery => needs.parts.push(Need::Recovery),
+            Source::Recovery => needs.parts.extend([Need::Recovery, Need::RecoveryByKind]),
             Source::Health => needs.parts.push(health::need(quantity)),
         }
         if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {

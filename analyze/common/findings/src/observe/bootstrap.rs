@@ -71,6 +71,7 @@ impl Bootstrap {
     }
 
     /// Adds an operation to a tally.
+    #[inline]
     pub fn add(&self, tally: &mut Tally, operation: Timing) {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         let is_ok = outcome == Outcome::Ok;
@@ -82,13 +83,13 @@ impl Bootstrap {
             }
             if part.includes(phase) {
                 let cell = draws.cell(intended_ns - from_ns);
-                slices.not_ok[cell as usize] += f64::from(!is_ok);
-                slices.due[cell as usize] += 1.0;
                 if is_ok {
                     slices.response_ns.push(cell, end_ns.saturating_sub(intended_ns));
                     if let Some(service_ns) = &mut slices.service_ns {
                         service_ns.push(cell, end_ns.saturating_sub(start_ns));
                     }
+                } else {
+                    slices.not_ok[cell as usize] += 1.0;
                 }
             }
         }
@@ -112,7 +113,6 @@ pub struct Tally(Vec<Slices>);
 #[derive(Debug, Clone)]
 struct Slices {
     arrived: Vec<f64>,
-    due: Vec<f64>,
     not_ok: Vec<f64>,
     response_ns: Values,
     service_ns: Option<Values>,
@@ -122,7 +122,6 @@ impl Slices {
     fn new(cells: usize, has_service_times: bool) -> Self {
         Self {
             arrived: vec![0.0; cells],
-            due: vec![0.0; cells],
             not_ok: vec![0.0; cells],
             response_ns: Values::new(cells),
             service_ns: has_service_times.then(|| Values::new(cells)),
@@ -130,7 +129,9 @@ impl Slices {
     }
 
     fn intervals(&self, draws: &Draws, length_s: Option<f64>, deadline_ms: f64) -> PhaseIntervals {
-        let not_ok_share = draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due));
+        let not_ok_share = draws.of_sums([&self.not_ok, self.response_ns.counts()], |[not_ok, ok]| {
+            (not_ok + ok > 0.0).then(|| not_ok / (not_ok + ok))
+        });
         let service = self.service_ns.as_ref().map(|service_ns| self.time_intervals(service_ns, draws, deadline_ms));
         PhaseIntervals {
             ops_per_s: draws.of_sums([&self.arrived], |[ok]| Some(ok / length_s?)),

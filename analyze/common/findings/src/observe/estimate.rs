@@ -8,7 +8,7 @@ use run_folder::operation::{DEADLINE_TOLERANCE, lower_bound_ms};
 use stats::QUANTILES;
 use stats::bootstrap::phase::Interval;
 use stats::intervals::Bounded;
-use stats::sorted::Ranked;
+use stats::ranked::Ranked;
 
 use crate::observe::bootstrap::TimeIntervals;
 use crate::observe::{Measure, Quantity};
@@ -34,7 +34,7 @@ impl Estimate {
 
     /// Returns a percentile of `due` requests in milliseconds, given the response times of the acknowledged ones. `None`
     /// without requests, and if there is neither a response nor a deadline above 0.
-    pub fn percentile(ok_ns: &impl Ranked, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
+    pub fn percentile(ok_ns: &Ranked, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
         let exact_ms = ok_ns.at(stats::nearest_rank(due, quantile)?).map(to_ms);
         Some(Self {
             value: exact_ms.or_else(|| lower_bound_ms(ok_ns.max(), deadline_ms))?,
@@ -45,7 +45,7 @@ impl Estimate {
     }
 
     /// As [`Self::percentile`], for the mean. Any failure makes it a lower bound.
-    pub fn mean(ok_ns: &impl Ranked, due: usize, deadline_ms: f64) -> Option<Self> {
+    pub fn mean(ok_ns: &Ranked, due: usize, deadline_ms: f64) -> Option<Self> {
         let failures = due - ok_ns.len();
         let failure_ms = if failures > 0 { lower_bound_ms(ok_ns.max(), deadline_ms)? } else { 0.0 };
         let total_ms = ok_ns.mean().unwrap_or(0.0) / 1e6 * ok_ns.len() as f64 + failure_ms * failures as f64;
@@ -86,27 +86,30 @@ pub struct ResponseTimes {
 
 impl ResponseTimes {
     /// Combines the times of the acknowledged requests and of the others.
-    pub fn new(ok_ns: &impl Ranked, failed_ns: &impl Ranked, deadline_ms: f64) -> Self {
+    pub fn new(ok_ns: &Ranked, failed_ns: &Ranked, deadline_ms: f64) -> Self {
         let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));
         let times = Self::without_bulk(ok_ns, failed_ns, deadline_ms);
         Self { bulk_ms: if stats::is_supported(ok_ns.len(), 0.9) { bulk_ms } else { None }, ..times }
     }
 
     /// As [`Self::new`], for times that are not judged.
-    pub fn without_bulk(ok_ns: &impl Ranked, failed_ns: &impl Ranked, deadline_ms: f64) -> Self {
+    pub fn without_bulk(ok_ns: &Ranked, failed_ns: &Ranked, deadline_ms: f64) -> Self {
         let due = ok_ns.len() + failed_ns.len();
         let percentiles = std::array::from_fn(|index| {
             let quantile = QUANTILES.get(index).map_or(1.0, |(_, quantile)| *quantile);
             Estimate::percentile(ok_ns, due, quantile, deadline_ms)
         });
-        let has_failed_early = std::array::from_fn(|index| {
-            percentiles[index].filter(|percentile| percentile.is_lower_bound).is_some_and(|bound| {
+        let has_failed_early = match percentiles.iter().flatten().find(|percentile| percentile.is_lower_bound) {
+            Some(bound) => {
                 let timeout_ms = if deadline_ms > 0.0 { deadline_ms } else { bound.value };
                 let is_early = |wait_ns| to_ms(wait_ns) * DEADLINE_TOLERANCE < timeout_ms;
-                let early = ok_ns.count_low(is_early) + failed_ns.count_low(is_early);
-                stats::nearest_rank(due, QUANTILES[index].1).is_some_and(|rank| rank < early)
-            })
-        });
+                let early = ok_ns.count_where(is_early) + failed_ns.count_where(is_early);
+                QUANTILES.map(|(_, quantile)| {
+                    stats::nearest_rank(due, quantile).is_some_and(|rank| (ok_ns.len()..early).contains(&rank))
+                })
+            }
+            None => [false; QUANTILES.len()],
+        };
         let is_lower_bound = failed_ns.max() > ok_ns.max();
         Self {
             mean: Estimate::mean(ok_ns, due, deadline_ms),

@@ -6,7 +6,7 @@ use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Attachment;
 use run_folder::{FaultEvent, Manifest};
-use stats::sorted::{Ranked, Sorted, Values};
+use stats::ranked::{Ranked, Values};
 
 use crate::observe::members::{Member, are_endpoints_known};
 use crate::observe::pinned::{PinnedCounter, PinnedThroughput};
@@ -145,21 +145,21 @@ impl Times {
     }
 
     pub(super) fn summarise(self, deadline_ms: f64) -> PhaseLevels {
-        self.sort().summarise(deadline_ms)
+        self.rank().summarise(deadline_ms)
     }
 
-    fn sort(self) -> SortedTimes {
-        SortedTimes { ok_ns: Sorted::new(self.ok_ns), failed_ns: Sorted::new(self.failed_ns) }
+    fn rank(self) -> RankedTimes {
+        RankedTimes { ok_ns: Ranked::new(self.ok_ns), failed_ns: Ranked::new(self.failed_ns) }
     }
 }
 
 #[derive(Debug, Default)]
-struct SortedTimes {
-    ok_ns: Sorted,
-    failed_ns: Sorted,
+struct RankedTimes {
+    ok_ns: Ranked,
+    failed_ns: Ranked,
 }
 
-impl SortedTimes {
+impl RankedTimes {
     fn add(&mut self, other: &Self) {
         self.ok_ns.add(&other.ok_ns);
         self.failed_ns.add(&other.failed_ns);
@@ -245,11 +245,11 @@ impl GroupCollector {
             return RunGroups::default();
         }
         let mut groups = Vec::new();
-        let mut parts: BTreeMap<Part, [SortedTimes; PHASES.len()]> = BTreeMap::new();
+        let mut parts: BTreeMap<Part, [RankedTimes; PHASES.len()]> = BTreeMap::new();
         for (index, times) in used {
             let member = Some(index / Kind::ALL.len()).filter(|member| *member < members.len());
             let kind = Kind::ALL[index % Kind::ALL.len()];
-            let times = times.map(Times::sort);
+            let times = times.map(Times::rank);
             let mut add_to_part = |is_through_slow_member| {
                 let part = parts.entry(Part { kind, is_through_slow_member }).or_default();
                 part.iter_mut().zip(&times).for_each(|(all, own)| all.add(own));

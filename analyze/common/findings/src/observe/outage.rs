@@ -5,7 +5,7 @@ use std::ops::Range;
 use run_folder::Manifest;
 use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::Phases;
-use stats::sorted::bucket_sort;
+use stats::sorted::sort_almost_sorted;
 
 use crate::observe::moment::SAMPLE_LAG_NS;
 
@@ -19,14 +19,14 @@ const CUT_OFF_NS_MIN: i64 = 1_000_000_000;
 
 /// Returns the times between consecutive acknowledgements from `from_ns` on. The first begins at the last acknowledgement
 /// before that. The last ends with the load, because nothing was sent afterwards. A gap that the clock cannot show is empty.
-pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, phases: &Phases) -> Vec<Range<i64>> {
+pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, phases: &Phases) -> impl Iterator<Item = Range<i64>> + Clone {
     let end_ns = phases.end_ns();
     let step = phases.clock_step();
     let first = acknowledged_ns.partition_point(|&at_ns| at_ns < from_ns);
     let mut start_ns = first.checked_sub(1).map_or(from_ns, |before| acknowledged_ns[before]);
-    let during_load = acknowledged_ns[first..].iter().copied().take_while(|&at_ns| at_ns < end_ns);
-    let gaps_ns = during_load.chain([end_ns]).map(|at_ns| std::mem::replace(&mut start_ns, at_ns)..at_ns);
-    gaps_ns.map(|gap_ns| gap_ns.end - step.visible_ns(gap_ns.end - gap_ns.start)..gap_ns.end).collect()
+    let during_load = acknowledged_ns[first..].iter().copied().take_while(move |&at_ns| at_ns < end_ns);
+    let gaps_ns = during_load.chain([end_ns]).map(move |at_ns| std::mem::replace(&mut start_ns, at_ns)..at_ns);
+    gaps_ns.map(move |gap_ns| gap_ns.end - step.visible_ns(gap_ns.end - gap_ns.start)..gap_ns.end)
 }
 
 /// Whether one of [`gaps`] is an outage that the end of the load cut off, so that its length is a lower bound. Every run
@@ -112,30 +112,23 @@ impl Writes {
         }
     }
 
-    /// Returns the times without a write from the fault's start on; none without a fault or without writes.
-    pub(crate) fn gaps_ns(&mut self, phases: &Phases) -> Vec<Range<i64>> {
-        let Some(window) = phases.window() else { return Vec::new() };
-        if self.due == 0 {
-            return Vec::new();
-        }
-        bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
-        gaps(&self.acknowledged_ns, window.from_ns, phases)
-    }
-
-    /// Adds the longest of these, unless writes were too rare. `elections_ns` are the times at which elections ended.
+    /// Adds the longest time without a write from the start of the fault in `compared` on, unless writes were too rare.
+    /// `elections_ns` are the times at which elections ended.
     pub(crate) fn observe(
-        &self,
-        gaps_ns: &[Range<i64>],
+        mut self,
+        compared: &Phases,
         phases: &Phases,
         elections_ns: &[i64],
         observations: &mut Observations,
     ) {
+        let Some(window) = compared.window() else { return };
+        sort_almost_sorted(&mut self.acknowledged_ns, |&end_ns| end_ns);
         let writes_per_s = self.due as f64 * 1e9 / phases.end_ns() as f64;
         for quantity in [Quantity::GAP_DURING, Quantity::LONGEST_GAP] {
-            let spans_ns =
-                gaps_ns.iter().filter(|gap| quantity == Quantity::LONGEST_GAP || began_during_fault(phases, gap));
+            let spans_ns = gaps(&self.acknowledged_ns, window.from_ns, compared)
+                .filter(|gap| quantity == Quantity::LONGEST_GAP || began_during_fault(phases, gap));
             let Some(longest_ns) = spans_ns.max_by_key(|gap| gap.end - gap.start) else { continue };
-            let outage = self.describe(longest_ns.clone(), phases, elections_ns);
+            let outage = self.describe(longest_ns, phases, elections_ns);
             if (outage.value / 1e3).max(1.0) * writes_per_s >= WRITES_MIN {
                 observations.set(quantity, outage);
             }

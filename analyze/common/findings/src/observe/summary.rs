@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use run_folder::operation::{Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
-use stats::sorted::{Sorted, Values};
+use stats::ranked::{Ranked, Values};
 
 use crate::observe::flow::{Flow, FlowCounter};
 use crate::observe::rate::SlowestResponses;
@@ -70,9 +70,9 @@ pub struct PhaseSummary {
     /// The requests and responses in the phase's time.
     pub flow: Flow,
     /// Response times of the acknowledged operations.
-    response_ns: Sorted,
+    response_ns: Ranked,
     /// How long the other operations waited.
-    failed_ns: Sorted,
+    failed_ns: Ranked,
     /// The slowest of those that were acknowledged within the phase. A fault's end may release the others early.
     pub(super) slowest: SlowestResponses,
     /// The operations that were in flight at the end of the phase, unless they count as its failures.
@@ -145,8 +145,8 @@ impl Summarizer {
         for (phase, Unsorted { summary, response_ns, failed_ns }) in Phase::ALL.into_iter().zip(self.phases) {
             let summary = PhaseSummary {
                 flow: self.flows.get(phase),
-                response_ns: Sorted::new(response_ns),
-                failed_ns: Sorted::new(failed_ns),
+                response_ns: Ranked::new(response_ns),
+                failed_ns: Ranked::new(failed_ns),
                 ..summary
             };
             if Phase::All.includes(phase) {

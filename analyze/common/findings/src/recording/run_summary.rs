@@ -33,18 +33,18 @@ impl RunSummary {
     /// When the folder cannot be read.
     pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
         let phases = reader::phases(folder, manifest)?;
-        Self::read_with(folder, manifest, phases, Summarizer::default(), Kind::is_of_mix, |_, _, _| {})
+        Self::read_with(folder, manifest, phases, Kind::is_of_mix, |_, _, _| {})
     }
 
     pub(super) fn read_with(
         folder: &RunFolder,
         manifest: &Manifest,
         phases: Phases,
-        mut summarizer: Summarizer,
         is_selected: impl Fn(Kind) -> bool,
         mut inspect: impl FnMut(usize, Kind, Timing),
     ) -> Result<Self> {
         let mut kinds: Vec<Kind> = Vec::new();
+        let mut summarizer = Summarizer::default();
         reader::each_timing(folder, &mut |endpoint, kind, request| {
             if !is_selected(kind) {
                 return;

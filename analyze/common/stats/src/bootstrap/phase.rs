@@ -162,6 +162,11 @@ impl Values {
         Self { packed: Vec::new(), sums: vec![0.0; cells], counts: vec![0.0; cells] }
     }
 
+    /// Returns the number of values in each slice.
+    pub fn counts(&self) -> &[f64] {
+        &self.counts
+    }
+
     /// Adds a value in a slice.
     #[inline]
     pub fn push(&mut self, cell: u32, value: i64) {

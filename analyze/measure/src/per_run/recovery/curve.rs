@@ -2,12 +2,8 @@
 
 use analyze_read::load::RunInfo;
 use findings::recovery::series::{Level, count};
-use polars::prelude::*;
 
-use super::run::kinds;
-
-use super::{Rule, backlog};
-use crate::per_run::KindDetail;
+use super::{Rule, Timelines, backlog};
 use crate::table_row::table_row;
 
 /// Steps of the curve per bin.
@@ -28,14 +24,12 @@ table_row! {
 }
 
 /// Returns throughput and operations in flight over all operations of a run, from the middle of the time before the
-/// fault to the end of the workload; nothing without a fault that ends, or without operations before it. `operations`
-/// has the columns [`super::COLUMNS_NEEDED`].
-pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResult<Vec<CurveRow>> {
+/// fault to the end of the workload; nothing without a fault that ends, or without operations before it.
+pub fn rows(timelines: &Timelines, facts: &RunInfo, rule: &Rule) -> Vec<CurveRow> {
     let end_ns = facts.phases.end_ns();
-    let all = kinds(operations, KindDetail::Total, &[])?;
+    let taken = timelines.total();
     let mut steps = Vec::new();
-    if let Some((_, taken)) = all.last()
-        && let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)
+    if let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)
         && let Some(level) =
             Level::before(&taken.timeline.acknowledged_ns, window.from_ns, facts.phases.clock_step(), rule)
     {
@@ -43,7 +37,7 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResul
         // Steps are aligned to the fault's end, so that none contains it.
         let before = (window.to_ns - window.from_ns / 2).div_euclid(step_ns);
         let first_ns = window.to_ns - before * step_ns;
-        for (at_ns, under_way) in backlog::under_way(&taken.due_ns, &taken.ended_ns, first_ns, end_ns, step_ns) {
+        for (at_ns, under_way) in backlog::under_way(taken, first_ns, end_ns, step_ns) {
             let ops = |length_ns: i64| count(&taken.timeline.acknowledged_ns, at_ns, at_ns + length_ns);
             if at_ns + step_ns > end_ns {
                 break;
@@ -65,5 +59,5 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResul
             });
         }
     }
-    Ok(steps)
+    steps
 }

@@ -1,45 +1,36 @@
 //! Computes the recovery of one run.
 
 use analyze_read::load::RunInfo;
-use findings::members::Member;
 use findings::outage;
 use findings::recovery::series::{self, Area, Level};
-use findings::recovery::{NamedRecovery, OtherRecoveries, Recovery, Timeline, caught_up};
-use polars::prelude::*;
+use findings::recovery::{NamedRecovery, OtherRecoveries, Recovery, caught_up};
 use run_folder::phases::{Phases, Window};
-use stats::sorted::bucket_sort;
 
+use super::timelines::{KindTimeline, Timelines};
 use super::{Context, RecoveryTime, Rule, RunRecovery, backlog};
-use crate::per_run::writes::is_write;
-use crate::per_run::{KindDetail, Operation, fold_by_kind, seconds};
+use crate::per_run::seconds;
 
-/// Returns the recovery of one run: a row for each kind of operation, and one for `all` of them where there are several
-/// kinds. `operations` has the columns [`super::COLUMNS_NEEDED`].
-pub fn rows(
-    operations: &DataFrame,
-    facts: &RunInfo,
-    context: &Context<'_>,
-    rule: &Rule,
-) -> PolarsResult<Vec<RunRecovery>> {
+/// Returns the recovery of one run, with a row for each of its timelines.
+pub fn rows(timelines: &Timelines, facts: &RunInfo, context: &Context<'_>, rule: &Rule) -> Vec<RunRecovery> {
     let caught_up = caught_up(context.leadership, &facts.phases, &facts.members, rule);
-    let kinds = kinds(operations, context.kinds, context.members)?;
+    let Timelines(kinds) = timelines;
     let has_after = facts.phases.window().is_some_and(|window| window.to_ns < facts.phases.end_ns());
     let total = kinds.last().map(|(kind, _)| kind.clone());
-    let row = |(kind, taken): (String, Taken)| {
+    let row = |(kind, taken): &(String, KindTimeline)| {
         let mut row = RunRecovery {
-            is_total: total.as_ref() == Some(&kind),
-            kind,
+            is_total: total.as_ref() == Some(kind),
+            kind: kind.clone(),
             slowest_member: caught_up.as_ref().and_then(|slowest| slowest.name.clone()),
             ..RunRecovery::default()
         };
-        row.measure(&taken, facts, context, rule);
+        row.measure(taken, facts, context, rule);
         // Nothing was recorded after a fault that lasts to the end.
         if has_after {
             row.member_caught_up = caught_up.as_ref().map(|slowest| slowest.time);
         }
         row
     };
-    Ok(kinds.into_iter().map(row).collect())
+    kinds.iter().map(row).collect()
 }
 
 /// Throughput after the beginning of a fault.
@@ -57,76 +48,23 @@ pub(in crate::per_run) enum SinceInjection {
 
 /// Returns when throughput over all kinds had recovered, starting with the first two low bins in a row after the
 /// fault's beginning.
-pub(in crate::per_run) fn since_injection(
-    operations: &DataFrame,
-    facts: &RunInfo,
-    rule: &Rule,
-) -> PolarsResult<SinceInjection> {
-    let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(Recovery::NO_FAULT)) };
-    let taken = kinds(operations, KindDetail::Total, &[])?.pop().map(|(_, taken)| taken).unwrap_or_default();
-    let acknowledged_ns = &taken.timeline.acknowledged_ns;
+pub(in crate::per_run) fn since_injection(timelines: &Timelines, facts: &RunInfo, rule: &Rule) -> SinceInjection {
+    let Some(window) = facts.phases.window() else { return SinceInjection::Unknown(Recovery::NO_FAULT) };
+    let acknowledged_ns = &timelines.total().timeline.acknowledged_ns;
     let end_ns = facts.phases.end_ns();
     let Some(level) = Level::before(acknowledged_ns, window.from_ns, facts.phases.clock_step(), rule) else {
-        return Ok(SinceInjection::Unknown(Recovery::NO_BEFORE));
+        return SinceInjection::Unknown(Recovery::NO_BEFORE);
     };
     let bins: Vec<bool> = level.bins(acknowledged_ns, window.from_ns, end_ns).map(|ops| level.is_low(ops)).collect();
-    let Some(bin) = bins.windows(2).position(|pair| pair[0] && pair[1]) else { return Ok(SinceInjection::NotLow) };
-    Ok(match level.held(acknowledged_ns, window.from_ns + bin as i64 * level.bin_ns, end_ns) {
+    let Some(bin) = bins.windows(2).position(|pair| pair[0] && pair[1]) else { return SinceInjection::NotLow };
+    match level.held(acknowledged_ns, window.from_ns + bin as i64 * level.bin_ns, end_ns) {
         Ok(at_ns) => SinceInjection::Back(at_ns),
         Err(since_ns) => SinceInjection::NotBack(since_ns),
-    })
-}
-
-/// The operations of one kind, each list in ascending order.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Taken {
-    /// When operations became due.
-    pub(super) due_ns: Vec<i64>,
-    /// When operations ended, with any outcome.
-    pub(super) ended_ns: Vec<i64>,
-    pub(super) timeline: Timeline,
-    /// Start and end of acknowledged writes, by end.
-    pub(super) written_ns: Vec<(i64, i64)>,
-
-    /// Whether some of them are writes.
-    pub(super) has_writes: bool,
-}
-
-impl Taken {
-    fn add(&mut self, operation: &Operation<'_>) {
-        let Operation { intended_ns, start_ns, end_ns, .. } = *operation;
-        let is_write = is_write(operation.kind);
-        self.has_writes |= is_write;
-        self.ended_ns.push(end_ns);
-        self.timeline.add(operation.asked(usize::MAX).unwrap_or(usize::MAX), operation.timing());
-        if operation.is_ok() {
-            self.written_ns.extend(is_write.then_some((start_ns.unwrap_or(intended_ns), end_ns)));
-        }
     }
-
-    fn sort(&mut self) {
-        bucket_sort(&mut self.ended_ns, |&end_ns| end_ns);
-
-        bucket_sort(&mut self.written_ns, |&(_, end_ns)| end_ns);
-        self.timeline.sort();
-        self.due_ns = self.timeline.responses.iter().map(|&(due_ns, _)| due_ns).collect();
-    }
-}
-
-/// Returns the operations by kind, in the order of kinds, with `all` last where there are several kinds or none.
-pub(super) fn kinds(
-    operations: &DataFrame,
-    detail: KindDetail,
-    members: &[Member],
-) -> PolarsResult<Vec<(String, Taken)>> {
-    let empty = Taken { timeline: Timeline::new(members), ..Taken::default() };
-    let mut kinds = fold_by_kind(operations, detail, &empty, Taken::add)?;
-    kinds.iter_mut().for_each(|(_, taken)| taken.sort());
-    Ok(kinds)
 }
 
 impl RunRecovery {
-    fn measure(&mut self, taken: &Taken, facts: &RunInfo, context: &Context<'_>, rule: &Rule) {
+    fn measure(&mut self, taken: &KindTimeline, facts: &RunInfo, context: &Context<'_>, rule: &Rule) {
         let end_ns = facts.phases.end_ns();
         let recovery = taken.timeline.recovery(&facts.phases, rule);
         self.why = recovery.as_ref().err().copied();
@@ -167,20 +105,20 @@ impl RunRecovery {
         self.residual_ops_per_s_ratio =
             stats::nearest_rank(bins.len(), 0.5).map(|rank| bins[rank] as f64 / level.per_bin);
         if context.is_open_loop {
-            self.backlog_drained = backlog::drained(&taken.due_ns, &taken.ended_ns, window, end_ns);
+            self.backlog_drained = backlog::drained(taken, window, end_ns);
         }
     }
 
-    fn gap(&mut self, taken: &Taken, window: Window, phases: &Phases, level: Option<&Level>) {
+    fn gap(&mut self, taken: &KindTimeline, window: Window, phases: &Phases, level: Option<&Level>) {
         let end_ns = phases.end_ns();
         if !taken.has_writes || end_ns <= 0 {
             return;
         }
-        let written_ns: Vec<i64> = taken.written_ns.iter().map(|&(_, end_ns)| end_ns).collect();
-        let gaps = outage::gaps(&written_ns, window.from_ns, phases);
-        let Some(longest) = gaps.iter().max_by_key(|gap| gap.end - gap.start) else { return };
+        let written_ns = &taken.written_ns;
+        let gaps = outage::gaps(written_ns, window.from_ns, phases);
+        let Some(longest) = gaps.clone().max_by_key(|gap| gap.end - gap.start) else { return };
         self.longest_gap =
-            Some(RecoveryTime::new(seconds(longest.end - longest.start), outage::is_cut_off(longest, end_ns)));
+            Some(RecoveryTime::new(seconds(longest.end - longest.start), outage::is_cut_off(&longest, end_ns)));
         let mean_per_s = written_ns.len() as f64 / seconds(end_ns);
         // Without any acknowledged write, the whole time counts as a gap.
         let bin_ns = match level {
@@ -188,18 +126,16 @@ impl RunRecovery {
             Some(level) => level.bin_ns,
             None => series::bin_ns(mean_per_s),
         };
-        let long = gaps.iter().filter(|gap| gap.end - gap.start > bin_ns);
+        let long = gaps.filter(|gap| gap.end - gap.start > bin_ns);
         let is_ongoing = long.clone().any(|gap| gap.end == end_ns);
         let inside = long.map(|gap| gap.end - gap.start.max(window.from_ns));
         self.unavailable = Some(RecoveryTime::new(seconds(inside.sum()), is_ongoing));
     }
 }
 
-fn first_write(taken: &Taken, healed_ns: i64, end_ns: i64) -> RecoveryTime {
-    let first_ns =
-        taken.written_ns.iter().filter(|(start_ns, _)| *start_ns >= healed_ns).map(|&(_, end_ns)| end_ns).min();
-    let awaited_ns = taken.ended_ns.last().map_or(end_ns, |&last_ns| last_ns.max(end_ns));
-    first_ns.map_or(RecoveryTime::Longer(seconds(awaited_ns - healed_ns)), |at_ns| {
+fn first_write(taken: &KindTimeline, healed_ns: i64, end_ns: i64) -> RecoveryTime {
+    let awaited_ns = taken.last_end_ns().map_or(end_ns, |last_ns| last_ns.max(end_ns));
+    taken.first_write_ns.map_or(RecoveryTime::Longer(seconds(awaited_ns - healed_ns)), |at_ns| {
         RecoveryTime::Exactly(seconds(at_ns - healed_ns))
     })
 }

@@ -3,7 +3,7 @@
 use run_folder::AppRow;
 use run_folder::app::AppOutcome;
 use run_folder::spec::AppSpec;
-use stats::sorted::{Ranked, Sorted, Values};
+use stats::ranked::{Ranked, Values};
 
 use crate::observe::ResponseTimes;
 use crate::observe::failures::Reasons;
@@ -22,9 +22,9 @@ pub struct Requests {
     /// Those whose outcome is unknown, because the run was stopped.
     pub interrupted: u64,
     /// Latencies of those that succeeded, in time or not.
-    ok_ns: Sorted,
+    ok_ns: Ranked,
     /// How long the others waited.
-    failed_ns: Sorted,
+    failed_ns: Ranked,
     /// The application's deadline; 0 unless a request failed.
     deadline_ns: i64,
     pub(super) reasons: Reasons,
@@ -117,6 +117,6 @@ impl RequestCounter {
     }
 
     pub(super) fn finish(self) -> Requests {
-        Requests { ok_ns: Sorted::new(self.ok_ns), failed_ns: Sorted::new(self.failed_ns), ..self.requests }
+        Requests { ok_ns: Ranked::new(self.ok_ns), failed_ns: Ranked::new(self.failed_ns), ..self.requests }
     }
 }

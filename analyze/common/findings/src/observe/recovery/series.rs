@@ -192,7 +192,12 @@ pub struct Cursor(usize);
 impl Cursor {
     /// Returns how many times lie before `to_ns`, which must not decrease between calls.
     pub fn upto(&mut self, times_ns: &[i64], to_ns: i64) -> usize {
-        while times_ns.get(self.0).is_some_and(|&at_ns| at_ns < to_ns) {
+        self.upto_by(times_ns, |&time_ns| time_ns, to_ns)
+    }
+
+    /// As [`Self::upto`], for items that have a time.
+    pub fn upto_by<T>(&mut self, items: &[T], time_ns: impl Fn(&T) -> i64, to_ns: i64) -> usize {
+        while items.get(self.0).is_some_and(|item| time_ns(item) < to_ns) {
             self.0 += 1;
         }
         self.0

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use run_folder::operation::Timing;
 use run_folder::phases::Phases;
-use stats::sorted::bucket_sort;
+use stats::sorted::sort_almost_sorted;
 
 use super::series::{self, Level};
 use super::{LatencyRecovery, NEVER_NS, NamedRecovery, OtherRecoveries, RecoveryTime, Responses, Rule, SHARE_PERCENT};
@@ -36,7 +36,7 @@ impl Timeline {
     }
 
     /// Makes room for the rows that a manifest announces, within reason. Growing would need twice the memory.
-    pub(crate) fn reserve(&mut self, rows: u64) {
+    pub fn reserve(&mut self, rows: u64) {
         let rows = rows.min(1 << 24) as usize;
         self.acknowledged_ns.reserve(rows);
         self.responses.reserve(rows);
@@ -56,8 +56,8 @@ impl Timeline {
 
     /// Sorts the times, once all requests are added.
     pub fn sort(&mut self) {
-        bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
-        bucket_sort(&mut self.responses, |&(due_ns, _)| due_ns);
+        sort_almost_sorted(&mut self.acknowledged_ns, |&end_ns| end_ns);
+        sort_almost_sorted(&mut self.responses, |&(due_ns, _)| due_ns);
         self.pinned.iter_mut().for_each(|(_, member)| member.sort());
     }
 

@@ -3,7 +3,7 @@
 use run_folder::Manifest;
 use run_folder::spec::{Attachment, Effect, FaultSpec, Pacing, Target};
 use run_folder::synthetic::{Shape, write_run};
-use stats::sorted::{Sorted, Values};
+use stats::ranked::{Ranked, Values};
 
 use super::*;
 use crate::compare::design::Factors;
@@ -12,10 +12,10 @@ use crate::compare::{Reference, assess};
 use crate::observe::resources::Resources;
 use crate::observe::{Observations, PhaseLevels, ResponseTimes};
 
-fn times(count: u64, ms: i64) -> Sorted {
+fn times(count: u64, ms: i64) -> Ranked {
     let mut values = Values::default();
     (0..count).for_each(|_| values.push(ms * 1_000_000));
-    Sorted::new(values)
+    Ranked::new(values)
 }
 
 fn manifest(target: Target, attachment: Attachment, delay_ms: u64) -> Manifest {
