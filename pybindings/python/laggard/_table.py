@@ -5,7 +5,9 @@ from __future__ import annotations
 import functools
 import importlib.util
 import operator
+import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from html import escape
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, SupportsIndex
@@ -29,6 +31,8 @@ _SHOWN_ROWS_MAX = 60
 _PREVIEW_ROWS = 5
 # A longer table of requests gives its rows away to pandas, and reads them again if it is used afterwards.
 _RELEASED_ROWS_MIN = 1_000_000
+# Each thread holds a column twice.
+_CONVERTING_THREADS_MAX = 4
 _PHASES = ["warm_up", "before", "during", "after", "edge", "all"]
 _OUTCOMES = ["ok", "failed", "unknown", "unsent"]
 # The tables that `analyze columns` lists under another name.
@@ -198,7 +202,7 @@ class Table:
         library = require("pandas", "to_pandas")
         attributes = {"notes": self.notes, "units": self.units}
         if self._read_again is not None and len(self) >= _RELEASED_ROWS_MIN:
-            frames = [column._convert_to_pandas(library, categories, options) for column in self._release_columns()]
+            frames = self._release_columns(lambda column: column._convert_to_pandas(library, categories, options))
             frame: pandas.DataFrame = library.DataFrame({name: part[name] for part in frames for name in part}, copy=False)
         else:
             frame = self._convert_to_pandas(library, categories, options)
@@ -213,16 +217,21 @@ class Table:
         names = [categories] if isinstance(categories, str) else categories or None
         return self.to_arrow().to_pandas(**options | {"categories": names})
 
-    def _release_columns(self) -> Iterator[Table]:
-        """Yields the columns, and frees each after its use, so that the rows are never in memory twice."""
+    def _release_columns[T](self, convert: Callable[[Table], T]) -> list[T]:
+        """Converts the columns in parallel, and frees each after its use, so that the rows are never in memory twice."""
         rows = self._load_rows()
         assert isinstance(rows, _core.Answer)
-        columns = rows.split_columns()
+        columns = dict(enumerate(rows.split_columns()))
         self._rows = rows.without_rows()
         del rows
-        while columns:
-            yield Table(self.name, columns.pop(0))
+
+        def convert_and_free(index: int) -> T:
+            converted = convert(Table(self.name, columns.pop(index)))
             _core.release_memory()
+            return converted
+
+        with ThreadPoolExecutor(min(os.process_cpu_count() or 1, _CONVERTING_THREADS_MAX)) as pool:
+            return list(pool.map(convert_and_free, list(columns)))
 
     def _to_arrow_with_categories(self, arrow: Any) -> pyarrow.Table:
         rows = self._load_rows()

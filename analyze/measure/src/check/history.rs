@@ -1,4 +1,4 @@
-//! The operations of a run in the compact form that the checks sort: 48 bytes per row, and 12 for three orders.
+//! The operations of a run in the compact form that the checks sort: 48 bytes per row, and up to 28 for their orders.
 
 use run_folder::Operation;
 use run_folder::operation::{Kind, Outcome};
@@ -141,6 +141,8 @@ pub(crate) struct History {
     pub(super) by_end: Vec<u32>,
     /// Indices of the entries that have a revision, ordered by it.
     pub(super) by_revision: Vec<u32>,
+    /// Revision and index of the entries that certainly wrote their key, ordered by revision.
+    pub(super) puts: Vec<(i64, u32)>,
 }
 
 impl History {
@@ -172,6 +174,8 @@ impl History {
         self.by_start = self.ordered(|_| true, |entry| entry.start_ns);
         self.by_end = self.ordered(|_| true, |entry| entry.end_ns);
         self.by_revision = self.ordered(Entry::has_revision, |entry| entry.revision);
+        let puts = self.by_revision.iter().filter(|&&at| self.at(at).has_put());
+        self.puts = puts.map(|&at| (self.at(at).revision, at)).collect();
         self
     }
 
@@ -187,13 +191,6 @@ impl History {
         let mut indices = self.by_revision.clone();
         bucket_sort(&mut indices, |&at| self.at(at).key.into());
         indices
-    }
-
-    /// Returns the indices of the entries that certainly wrote their key, ordered by revision.
-    pub(super) fn puts(&self) -> Vec<u32> {
-        let mut puts = self.by_revision.clone();
-        puts.retain(|&at| self.at(at).has_put());
-        puts
     }
 
     /// The entry at an index.

@@ -45,11 +45,9 @@ pub(super) fn judge(history: &History, references: References<'_>) -> (Vec<Findi
     let acknowledged = history.by_key();
     let mut unknown = history.indices(|entry| !entry.is_ok() && entry.is_logged());
     unknown.sort_by_key(|&at| history.at(at).key);
-    let puts = history.puts();
     let mut judge = Judge {
         history,
         references,
-        puts,
         earliest_ends: OnceCell::new(),
         tallies: BTreeMap::new(),
         deletes: Deletes::default(),
@@ -91,8 +89,6 @@ fn earliest_ends(history: &History) -> Vec<(i64, i64)> {
 struct Judge<'a> {
     history: &'a History,
     references: References<'a>,
-    /// Acknowledged writes by revision.
-    puts: Vec<u32>,
     /// See [`earliest_ends`]; needed only after a write without an acknowledgement.
     earliest_ends: OnceCell<Vec<(i64, i64)>>,
     tallies: BTreeMap<Check, Tally>,
@@ -314,7 +310,7 @@ impl Judge<'_> {
     /// Checks where writes without an acknowledgement come from.
     fn origins(&mut self, known: &[Known], unknown_puts: &[i64]) {
         let history = self.history;
-        let first_write = self.puts.first().map_or(i64::MAX, |&at| history.at(at).revision);
+        let first_write = history.puts.first().map_or(i64::MAX, |&(revision, _)| revision);
         // Without a revision from before the run, everything older than the first acknowledged write may be from that
         // time.
         let before = self.references.revision_before.unwrap_or(first_write - 1);
@@ -324,8 +320,9 @@ impl Judge<'_> {
         let (mut wanted, mut needs) = (Vec::new(), Vec::new());
         for known in known.iter().filter(|known| !known.is_acknowledged && known.revision > before) {
             // The revision may be that of an acknowledged write of another key.
-            if let Ok(at) = self.puts.binary_search_by_key(&known.revision, |&at| history.at(at).revision) {
-                let other = history.at(self.puts[at]);
+            if let Ok(at) = history.puts.binary_search_by_key(&known.revision, |&(revision, _)| revision) {
+                let (_, other) = history.puts[at];
+                let other = history.at(other);
                 self.tally(origin(known)).violations.add(|| format!("{}, which belongs to {other}", in_words(known)));
                 continue;
             }

@@ -6,7 +6,7 @@ use run_folder::message::one_line;
 use run_folder::operation::Kind;
 
 use super::counters::{self, Point};
-use super::history::{Entry, History};
+use super::history::History;
 use super::keys::{self, Deletes, References};
 use super::{Check, Counted, Finding, Verdict, Violations, concurrency, order, watches_and_lock};
 
@@ -82,8 +82,8 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
     let (mut findings, deletes) = keys::judge(history, references);
     // Older recorders did not record what a successful comparison saw: that is unknown, not absent.
     let swaps = findings.iter_mut().find(|finding| finding.check == Check::CompareAndSwap);
-    let has_swaps = history.entries.iter().any(|entry| entry.txn_succeeded() == Some(true));
-    if let Some(finding) = swaps.filter(|finding| has_swaps && finding.verdict == Verdict::NotApplicable) {
+    let counts = WriteCounts::new(history);
+    if let Some(finding) = swaps.filter(|finding| counts.has_swaps && finding.verdict == Verdict::NotApplicable) {
         let why = "this older recording lacks the revisions that successful transactions compared against";
         *finding = Finding::not_checkable(Check::CompareAndSwap, why);
     }
@@ -94,9 +94,40 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
     findings.push(order::revisions(history, references.revision_before, &certain));
     findings.push(order::terms(history));
     findings.push(Finding { stale_reads: order::stale_reads(history, &subject.members), ..order::members(history) });
-    findings.push(unique_revisions(history, &deletes));
-    findings.push(growth(history, &references, &deletes, subject.more_writes.as_deref()));
+    findings.push(unique_revisions(history, &counts, &deletes));
+    findings.push(growth(history, &counts, &references, &deletes, subject.more_writes.as_deref()));
     findings
+}
+
+/// What several checks count. It takes one pass, because the history of a long run does not fit into the CPU's cache.
+#[derive(Default)]
+struct WriteCounts {
+    /// The entries that go through the Raft log.
+    logged: Counted,
+    /// Those of them that are deletions, or have an unknown outcome.
+    uncertain: usize,
+    /// The entries that certainly wrote their key.
+    puts: Counted,
+    acknowledged_deletes: usize,
+    /// Whether the comparison of some transaction held.
+    has_swaps: bool,
+}
+
+impl WriteCounts {
+    fn new(history: &History) -> Self {
+        let mut counts = Self::default();
+        for entry in history.entries.iter().filter(|entry| entry.is_logged()) {
+            let is_delete = entry.kind == Kind::Delete;
+            counts.logged.add(entry.kind);
+            counts.uncertain += usize::from(is_delete || !entry.is_ok());
+            counts.acknowledged_deletes += usize::from(is_delete && entry.has_revision());
+            counts.has_swaps |= entry.txn_succeeded() == Some(true);
+            if entry.has_put() {
+                counts.puts.add(entry.kind);
+            }
+        }
+        counts
+    }
 }
 
 /// Returns the final revision, or why the final state is not known.
@@ -119,21 +150,20 @@ fn last_state(subject: &Subject) -> Result<i64, String> {
 
 /// Checks that each write has its own revision. Writes are puts, transactions whose comparison held, and deletions that
 /// certainly deleted something: the others write nothing, and return the revision of an earlier write.
-fn unique_revisions(history: &History, deletes: &Deletes) -> Finding {
-    let mut writes = history.puts();
-    writes.extend(&deletes.certain);
-    writes.sort_by_key(|&at| history.at(at).revision);
-    let (mut on, mut violations) = (Counted::default(), deletes.beside_a_put.clone());
-    writes.iter().for_each(|&at| on.add(history.at(at).kind));
-    for pair in writes.windows(2) {
-        let (one, other) = (history.at(pair[0]), history.at(pair[1]));
-        if one.revision == other.revision {
-            violations.add(|| format!("{one} and {other} share a revision"));
+fn unique_revisions(history: &History, counts: &WriteCounts, deletes: &Deletes) -> Finding {
+    let mut on = counts.puts;
+    deletes.certain.iter().for_each(|_| on.add(Kind::Delete));
+    let mut writes = history.puts.clone();
+    writes.extend(deletes.certain.iter().map(|&at| (history.at(at).revision, at)));
+    writes.sort_by_key(|&(revision, _)| revision);
+    let mut violations = deletes.beside_a_put.clone();
+    for &[(revision, one), (next_revision, other)] in writes.array_windows() {
+        if revision == next_revision {
+            violations.add(|| format!("{} and {} share a revision", history.at(one), history.at(other)));
         }
     }
     let finding = Finding::new(Check::UniqueRevisions, on, violations);
-    let others =
-        history.indices(|entry| entry.has_revision() && entry.kind == Kind::Delete).len() - deletes.certain.len();
+    let others = counts.acknowledged_deletes - deletes.certain.len();
     match others {
         0 => finding,
         _ => finding.with(format!("skipped {others} deletes whose key may not have existed")),
@@ -142,23 +172,25 @@ fn unique_revisions(history: &History, deletes: &Deletes) -> Finding {
 
 /// Checks that the revision grew by one for each write. Where it was not read before and after the run, only the range
 /// covered by answers is checked.
-fn growth(history: &History, references: &References<'_>, deletes: &Deletes, more_writes: Option<&str>) -> Finding {
-    let mut on = Counted::default();
-    let logged = history.indices(Entry::is_logged);
-    logged.iter().for_each(|&at| on.add(history.at(at).kind));
-    if logged.is_empty() {
+fn growth(
+    history: &History,
+    counts: &WriteCounts,
+    references: &References<'_>,
+    deletes: &Deletes,
+    more_writes: Option<&str>,
+) -> Finding {
+    if counts.logged.total() == 0 {
         return Finding::not_applicable(Check::RevisionGrowth, "the run has no writes");
     }
-    let puts = history.entries.iter().filter(|entry| entry.has_put()).map(|entry| entry.revision);
-    let certain = (puts.clone().count() + deletes.certain.len()) as i64;
-    let may_have = |entry: &Entry| entry.is_logged() && (!entry.is_ok() || entry.kind == Kind::Delete);
-    let may_have = (history.indices(may_have).len() - deletes.certain.len()) as i64;
-    let Some(from) = references.revision_before.or_else(|| Some(puts.min()? - 1)) else {
+    let certain = (history.puts.len() + deletes.certain.len()) as i64;
+    let may_have = (counts.uncertain - deletes.certain.len()) as i64;
+    let before_first_put = history.puts.first().map(|&(revision, _)| revision - 1);
+    let Some(from) = references.revision_before.or(before_first_put) else {
         let why = "no write was acknowledged, and the revision before the run is unknown";
         return Finding::not_checkable(Check::RevisionGrowth, why);
     };
-    let answered = history.entries.iter().filter(|entry| entry.has_revision()).map(|entry| entry.revision);
-    let to = references.last.map_or_else(|| answered.max().unwrap_or(0), |(revision, _)| revision);
+    let last_answered = history.by_revision.last().map_or(0, |&at| history.at(at).revision);
+    let to = references.last.map_or(last_answered, |(revision, _)| revision);
     let grew = to - from;
     let mut violations = Violations::default();
     let more = more_writes.map_or(String::new(), |more_writes| format!(", and {more_writes}"));
@@ -177,7 +209,7 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
         .others
         .filter(|_| beyond)
         .map(|others| format!("{told}; the excess may be harmless because {others}"));
-    Finding::new(Check::RevisionGrowth, on, violations).with(told).doubted(doubt)
+    Finding::new(Check::RevisionGrowth, counts.logged, violations).with(told).doubted(doubt)
 }
 
 /// Compares the members' hashes of all keys up to the final revision.
