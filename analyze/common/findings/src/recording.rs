@@ -91,13 +91,13 @@ pub struct Recording {
     pub resources: Resources,
     /// What in its setup limited it.
     pub limit: Option<SetupLimit>,
+    /// Its only kind of operation, or `all`.
+    pub kind: &'static str,
     name: String,
     manifest: Manifest,
     faults: Vec<FaultEvent>,
     phases: Phases,
     elections: Elections,
-    /// Its only kind of operation, or `all`.
-    kind: &'static str,
     /// Without a fault, the phases are the thirds of the run.
     levels: BTreeMap<Phase, PhaseLevels>,
     /// The requests during and after the fault, or in the middle third.

@@ -36,7 +36,7 @@ const PHASES: [(&str, PointStyle); 4] = [
 /// dots only.
 pub fn draw_svg(shown: &[LabelLevels<'_>], runs: &[LevelRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
-    let kind = super::shared(shown.iter().map(|label| label.first.main_kind())).unwrap_or("all");
+    let kind = super::shared(shown.iter().map(|label| label.first.results.recording.kind)).unwrap_or("all");
     let of_label: Vec<Vec<Level>> =
         shown.iter().map(|label| label.rows.iter().filter_map(Level::new).collect()).collect();
     let levels = || of_label.iter().flatten();
