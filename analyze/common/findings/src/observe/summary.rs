@@ -1,5 +1,5 @@
-//! Assigns operations to the phases of their run, and summarises each phase. The recorder has no polars, so these counts
-//! and percentiles are a twin of the analyzer's summary; tests keep them equal.
+//! Assigns operations to the phases of their run, and summarises each phase. The recorder has no polars, so this grouping
+//! is a twin of the analyzer's summary; tests keep them equal.
 
 use std::collections::BTreeMap;
 
