@@ -88,9 +88,10 @@ impl Observers {
 
     /// Waits for the first event that ends the run early.
     pub(super) async fn first_trouble(&self, scenario: &Scenario<'_>, app: Option<&App>) -> Error {
-        let Scenario { cluster, recording, setting, .. } = *scenario;
+        let Scenario { spec, cluster, recording, setting, .. } = *scenario;
         let confined = setting.shared_machine.and_then(|_| cluster.platform.footprint());
-        let saturation = OptionFuture::from(confined.as_ref().map(|own| wait_for_saturation(&own.processes)));
+        let planned = Duration::from_millis(spec.workload.warm_up_ms + spec.planned_ms().unwrap_or(0));
+        let saturation = OptionFuture::from(confined.as_ref().map(|own| wait_for_saturation(&own.processes, planned)));
         tokio::select! {
             Some(error) = saturation => error,
             error = member_failure(cluster) => error,
