@@ -1,10 +1,16 @@
 //! The operations of a run in the compact form that the checks sort: 48 bytes per row, and up to 28 for their orders.
 
+use std::panic::resume_unwind;
+use std::thread;
+
 use run_folder::Operation;
 use run_folder::operation::{Kind, Outcome};
 use stats::sorted::{bucket_sort, sort_almost_sorted};
 
 use super::watches_and_lock::WatchesAndLock;
+
+/// Shorter runs are checked in parallel to each other instead.
+const CONCURRENT_ENTRIES_MIN: usize = 500_000;
 
 /// An operation that was acknowledged or may have been applied. Operations that certainly were not applied are only
 /// counted.
@@ -171,12 +177,31 @@ impl History {
     /// Builds the orders once all operations are added.
     #[must_use]
     pub(crate) fn sorted(mut self) -> Self {
-        self.by_start = self.ordered(|_| true, |entry| entry.start_ns);
-        self.by_end = self.ordered(|_| true, |entry| entry.end_ns);
-        self.by_revision = self.ordered(Entry::has_revision, |entry| entry.revision);
-        let puts = self.by_revision.iter().filter(|&&at| self.at(at).has_put());
-        self.puts = puts.map(|&at| (self.at(at).revision, at)).collect();
+        ((self.by_start, self.by_end), (self.by_revision, self.puts)) =
+            self.join(|| self.order_by_times(), || self.order_by_revision());
         self
+    }
+
+    /// Runs two passes over the history, concurrently if it is long.
+    pub(super) fn join<A, B: Send>(&self, first: impl FnOnce() -> A, second: impl FnOnce() -> B + Send) -> (A, B) {
+        if self.entries.len() < CONCURRENT_ENTRIES_MIN {
+            return (first(), second());
+        }
+        thread::scope(|scope| {
+            let second = scope.spawn(second);
+            (first(), second.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        })
+    }
+
+    fn order_by_times(&self) -> (Vec<u32>, Vec<u32>) {
+        (self.ordered(|_| true, |entry| entry.start_ns), self.ordered(|_| true, |entry| entry.end_ns))
+    }
+
+    fn order_by_revision(&self) -> (Vec<u32>, Vec<(i64, u32)>) {
+        let by_revision = self.ordered(Entry::has_revision, |entry| entry.revision);
+        let puts = by_revision.iter().filter(|&&at| self.at(at).has_put());
+        let puts = puts.map(|&at| (self.at(at).revision, at)).collect();
+        (by_revision, puts)
     }
 
     /// Orders indices by a time or a revision, and keeps the order of equal ones.

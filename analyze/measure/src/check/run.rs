@@ -79,10 +79,12 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
         last: last.as_ref().ok().map(|revision| (*revision, &final_keys[..])),
         others: subject.other_writers.as_deref(),
     };
-    let (mut findings, deletes) = keys::judge(history, references);
+    let ((mut findings, deletes), (counts, orders)) = history.join(
+        || keys::judge(history, references),
+        || (WriteCounts::new(history), judge_terms_and_members(history, subject)),
+    );
     // Older recorders did not record what a successful comparison saw: that is unknown, not absent.
     let swaps = findings.iter_mut().find(|finding| finding.check == Check::CompareAndSwap);
-    let counts = WriteCounts::new(history);
     if let Some(finding) = swaps.filter(|finding| counts.has_swaps && finding.verdict == Verdict::NotApplicable) {
         let why = "this older recording lacks the revisions that successful transactions compared against";
         *finding = Finding::not_checkable(Check::CompareAndSwap, why);
@@ -92,11 +94,15 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
     }
     let certain = deletes.certain.iter().copied().collect();
     findings.push(order::revisions(history, references.revision_before, &certain));
-    findings.push(order::terms(history));
-    findings.push(Finding { stale_reads: order::stale_reads(history, &subject.members), ..order::members(history) });
+    findings.extend(orders);
     findings.push(unique_revisions(history, &counts, &deletes));
     findings.push(growth(history, &counts, &references, &deletes, subject.more_writes.as_deref()));
     findings
+}
+
+fn judge_terms_and_members(history: &History, subject: &Subject) -> [Finding; 2] {
+    let stale_reads = order::stale_reads(history, &subject.members);
+    [order::terms(history), Finding { stale_reads, ..order::members(history) }]
 }
 
 /// What several checks count. It takes one pass, because the history of a long run does not fit into the CPU's cache.
