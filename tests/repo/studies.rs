@@ -79,6 +79,42 @@ fn claim_about_the_relay_matches_its_data() {
     assert!(read("accuracy.md").contains(&format!("differed by at most {percent} % ([data](relay.csv))")));
 }
 
+/// Returns the median of three repeats with one job, and with two; `None` if the runs lack the column.
+fn medians_by_jobs(runs: &[&Row], column: &str) -> Option<[f64; 2]> {
+    (!runs[0][column].is_empty()).then(|| {
+        ["1", "2"].map(|jobs| {
+            let mut values: Vec<f64> =
+                runs.iter().filter(|run| run["jobs"] == jobs).map(|run| number(run, column)).collect();
+            assert_eq!(values.len(), 3);
+            values.sort_by(f64::total_cmp);
+            values[1]
+        })
+    })
+}
+
+#[test]
+fn comparison_of_jobs_matches_its_data() {
+    let rows = read_rows("jobs.csv");
+    let expected = ["slow-follower-short", "leader-or-follower"].map(|plan| {
+        let has_delay = |label: &str| label.starts_with("delay") || label.ends_with("ms");
+        let delayed = rows.iter().filter(|row| row["plan"] == plan && has_delay(&row["label"]));
+        let experiments = group(delayed, |a, b| a["label"] == b["label"]);
+        let medians = |column| experiments.iter().filter_map(move |runs| medians_by_jobs(runs, column));
+        let mut cells = Vec::new();
+        for (column, tolerance) in [("median_ms", 0.05), ("p99_ms", 0.15)] {
+            let mut ratios: Vec<f64> = medians(column).map(|[one, two]| two / one).collect();
+            ratios.sort_by(f64::total_cmp);
+            let agreeing = ratios.iter().filter(|&ratio| (ratio - 1.0).abs() <= tolerance).count();
+            cells.push(format!("x{:.2} to x{:.2}", ratios[0], ratios[ratios.len() - 1]));
+            cells.push(format!("{agreeing} of {}", ratios.len()));
+        }
+        let largest = medians("kept_percent").map(|[one, two]| (two - one).abs()).fold(0.0, f64::max);
+        cells.push(format!("{largest:.1}"));
+        cells
+    });
+    assert_eq!(table_below(&read("accuracy.md"), "One job against two"), expected);
+}
+
 #[test]
 fn congestion_control_table_matches_its_data() {
     let csv = read("congestion-control.csv");

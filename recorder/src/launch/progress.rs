@@ -33,9 +33,9 @@ impl Estimate {
         Self { ms, omits_filling: false }
     }
 
-    /// Returns the time that so many jobs need for it.
-    pub(crate) fn among(self, jobs: usize) -> Self {
-        Self { ms: self.ms / jobs as u64, ..self }
+    /// Returns the time that so many jobs need for it. A job without a run saves none.
+    pub(crate) fn among(self, jobs: usize, runs: usize) -> Self {
+        Self { ms: self.ms / jobs.min(runs).max(1) as u64, ..self }
     }
 
     /// Returns the sum of two estimates.
@@ -232,6 +232,12 @@ pub(crate) fn clear_line() {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn jobs_save_time_only_while_each_has_a_run() {
+        let times_ms = [0, 1, 2, 30].map(|runs| Estimate::from_ms(12_000).among(4, runs).ms);
+        assert_eq!(times_ms, [12_000, 12_000, 6_000, 3_000]);
+    }
 
     #[test]
     fn time_left_is_a_lower_bound_until_filling_is_measured() {

@@ -124,6 +124,9 @@ fn different_machines(runs: &[&Listed]) -> Option<Message> {
     let counts = Vec::from_iter(machines.iter().map(|runs| format!("{} in {}", runs[0], counted(runs.len(), "run"))));
     (counts.len() > 1).then(|| {
         let summary = "the runs were recorded on different machines";
-        warning(summary, format!("{summary}, which alone can cause differences: {}", counts.join("; ")))
+        warning(
+            summary,
+            format!("{summary} or numbers of cores, which alone can cause differences: {}", counts.join("; ")),
+        )
     })
 }

@@ -14,6 +14,6 @@ pub(super) fn announce(plan: &SweepPlan, jobs: usize) {
          or in its middle (_mid), while clients send it 200 puts per second. The {} runs take about {}.\nFor \
          full-length runs of 2 minutes each: recorder sweep --preset slow-follower\n",
         plan.runs.len(),
-        Estimator::default().total(plan.runs.iter().map(|run| &run.spec)).among(jobs)
+        Estimator::default().total(plan.runs.iter().map(|run| &run.spec)).among(jobs, plan.runs.len())
     ));
 }

@@ -23,7 +23,8 @@ fn unfinished(sweep: &SweepManifest) -> impl Iterator<Item = &RunSpec> {
 pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, args: &SweepCommand) -> Result<()> {
     let results = &args.places.dir;
     let estimator = Estimator::default();
-    terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep)).among(args.jobs), Width::for_stdout()))?;
+    let time = estimator.total(unfinished(sweep)).among(args.jobs, unfinished(sweep).count());
+    terminal::data(plan_table::table(sweep, time, Width::for_stdout()))?;
     let disturbed = if args.keep_disturbed { 0 } else { disturbed::find_disturbed(sweep, results)?.len() };
     if disturbed > 0 {
         terminal::data(format_args!(
@@ -40,7 +41,7 @@ pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, ar
 pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>, jobs: usize) -> Result<()> {
     let later = until.map_or(&[][..], Until::later);
     let specs: Vec<_> = unfinished(sweep).chain(later.iter().map(|run| &run.spec)).collect();
-    let time = Estimator::default().total(specs.iter().copied()).among(jobs);
+    let time = Estimator::default().total(specs.iter().copied()).among(jobs, specs.len());
     if time.ms / 1000 <= CONFIRM_ABOVE_S {
         return Ok(());
     }

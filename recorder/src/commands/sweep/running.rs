@@ -120,7 +120,7 @@ impl<'a> RunningSweep<'a> {
         if self.time_left().ms >= SUGGESTION_MS_MIN
             && let Some(jobs) = jobs::suggest(manifest, self.args)
         {
-            let time = self.time_left().among(jobs);
+            let time = self.time_left().among(jobs, self.series.count_unfinished());
             terminal::line(format_args!("with --jobs {jobs}, it would take about {time}, if the CPUs are fast enough"));
         }
         if let Some(until) = &mut self.until {
@@ -177,7 +177,7 @@ impl<'a> RunningSweep<'a> {
 
     fn time_left(&self) -> Estimate {
         let pending = self.estimator.total(self.pending().into_iter().map(|run| &run.spec));
-        pending.plus(self.slots.time_left(&self.estimator)).among(self.args.jobs)
+        pending.plus(self.slots.time_left(&self.estimator)).among(self.args.jobs, self.series.count_unfinished())
     }
 
     /// Returns the next run, or all runs that can use the same cluster if clusters are shared. Skips runs whose
@@ -204,7 +204,9 @@ impl<'a> RunningSweep<'a> {
                 Ok(planned) => {
                     let index = self.runs().iter().position(|other| other.number == run.number).unwrap_or(0);
                     let own_ms = left[0].ms - left[1].ms;
-                    let with_run = left[0].plus(self.slots.time_left(&self.estimator)).among(self.args.jobs);
+                    let with_run = left[0]
+                        .plus(self.slots.time_left(&self.estimator))
+                        .among(self.args.jobs, self.series.count_unfinished());
                     let after = Estimate { ms: with_run.ms.saturating_sub(own_ms), ..left[1] };
                     let progress = SweepProgress { number: index + 1, total, failed, left: with_run, after };
                     runs.push((planned, EndMessage::Progress(progress)));

@@ -47,7 +47,7 @@ fn refuse(share: f64) -> Error {
     Error::environment(format!(
         "--jobs would distort this run: it keeps its CPUs {percent:.0} % busy, and the limit is {limit:.0} %"
     ))
-    .hint("use fewer jobs; if runs of this sweep have finished, begin a new one with --force")
+    .hint("use --jobs 1; runs that have finished had fewer CPUs, so if there are any, begin a new sweep with --force")
 }
 
 #[cfg(test)]
