@@ -174,7 +174,8 @@ fn model(runs: &[RunAnalysis]) -> Analysis {
                 whole_run
             }
         };
-        run.results.recording = recording.with_requests(summary.total_levels()).into();
+        let levels = Phase::ALL.into_iter().filter_map(|phase| Some((phase, summary.total(phase)?.levels()?)));
+        run.results.recording = recording.with_requests(levels.collect()).into();
     }
     Analysis::new(runs, Vec::new())
 }

@@ -110,7 +110,7 @@ fn judge_terms_and_members(history: &History, subject: &Subject) -> [Finding; 2]
 struct WriteCounts {
     /// The entries that go through the Raft log.
     logged: Counted,
-    /// Those of them that are deletions, or have an unknown outcome.
+    /// The logged entries that are deletions, or have an unknown outcome.
     uncertain: usize,
     /// The entries that certainly wrote their key.
     puts: Counted,

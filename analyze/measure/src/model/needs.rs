@@ -49,7 +49,7 @@ pub enum Need {
     /// Its outages and recovery.
     RecordedRecovery,
     Recovery,
-    /// That also for each kind of operation.
+    /// Makes [`Self::Recovery`] have a row for each kind of operation too.
     RecoveryByKind,
     RecoveryCurve,
     Settings,
@@ -139,7 +139,7 @@ impl Needs {
         needs.iter().any(|&need| self.has(need))
     }
 
-    /// Whether the rate and the intervals of each kind are needed. The recording has those of the total.
+    /// Whether the rate and the intervals of each kind are needed. The recording covers the total.
     pub(super) fn judges_kinds(&self, summary: &Summary) -> bool {
         self.kinds == KindDetail::Each && (!self.has(Need::Recording) || summary.main_kind() == ALL_KINDS)
     }

@@ -76,7 +76,7 @@ fn read(run: &Run, bins: &SharedBins, needs: &Needs) -> Result<RunAnalysis> {
     let has_samples = needs.has_any(&[Need::Causes, Need::Checks, Need::Detection, Need::Disks, Need::Members]);
     let samples = if has_samples { run.samples(&samples::COLUMNS_NEEDED)? } else { DataFrame::empty() };
 
-    // These passes come first, so that what they collect and the frame below are never held together.
+    // These passes come first, so that the history of the checks is freed before the frame below is read.
     let results = Mutex::default();
     let streamer = Streamer { run, analysis: &analysis, cluster: &cluster, samples: &samples, needs };
     let timelines = streamer.compute(&results)?;

@@ -228,11 +228,6 @@ impl Summary {
     pub fn total(&self, phase: Phase) -> Option<&SummaryRow> {
         self.get(self.main_kind(), phase)
     }
-
-    /// Returns what findings need of each phase of the main kind.
-    pub fn total_levels(&self) -> BTreeMap<Phase, PhaseLevels> {
-        Phase::ALL.into_iter().filter_map(|phase| Some((phase, self.total(phase)?.levels()?))).collect()
-    }
 }
 
 impl SummaryRow {

@@ -59,16 +59,18 @@ mod tests {
 
     use super::*;
 
+    /// Returns for each of so many runs on four CPUs whether its parts get further threads.
+    fn starts_threads(run_count: usize) -> Vec<bool> {
+        CPU_SHARE.set(Some(4));
+        let results = each(&vec![(); run_count], |()| {
+            let outer = thread::current().id();
+            each(&[(); 2], |()| Ok(thread::current().id() != outer)).remove(0)
+        });
+        results.into_iter().map(Result::unwrap).collect()
+    }
+
     #[test]
     fn nested_work_starts_threads_only_on_spare_cpus() {
-        let starts_threads = |run_count: usize| {
-            CPU_SHARE.set(Some(4));
-            let results = each(&vec![(); run_count], |()| {
-                let outer = thread::current().id();
-                each(&[(); 2], |()| Ok(thread::current().id() != outer)).remove(0)
-            });
-            results.into_iter().map(Result::unwrap).collect::<Vec<_>>()
-        };
         assert_eq!(starts_threads(2), [true; 2]);
         assert_eq!(starts_threads(3), [false; 3]);
     }

@@ -15,22 +15,22 @@ pub fn rows(timelines: &Timelines, facts: &RunInfo, context: &Context<'_>, rule:
     let caught_up = caught_up(context.leadership, &facts.phases, &facts.members, rule);
     let Timelines(kinds) = timelines;
     let has_after = facts.phases.window().is_some_and(|window| window.to_ns < facts.phases.end_ns());
-    let total = kinds.last().map(|(kind, _)| kind.clone());
-    let row = |(kind, taken): &(String, KindTimeline)| {
+    let mut rows = Vec::new();
+    for (index, (kind, timeline)) in kinds.iter().enumerate() {
         let mut row = RunRecovery {
-            is_total: total.as_ref() == Some(kind),
+            is_total: index + 1 == kinds.len(),
             kind: kind.clone(),
             slowest_member: caught_up.as_ref().and_then(|slowest| slowest.name.clone()),
             ..RunRecovery::default()
         };
-        row.measure(taken, facts, context, rule);
+        row.measure(timeline, facts, context, rule);
         // Nothing was recorded after a fault that lasts to the end.
         if has_after {
             row.member_caught_up = caught_up.as_ref().map(|slowest| slowest.time);
         }
-        row
-    };
-    kinds.iter().map(row).collect()
+        rows.push(row);
+    }
+    rows
 }
 
 /// Throughput after the beginning of a fault.

@@ -36,7 +36,7 @@ impl Timeline {
     }
 
     /// Makes room for the rows that a manifest announces, within reason. Growing would need twice the memory.
-    pub fn reserve(&mut self, rows: u64) {
+    pub(crate) fn reserve(&mut self, rows: u64) {
         let rows = rows.min(1 << 24) as usize;
         self.acknowledged_ns.reserve(rows);
         self.responses.reserve(rows);
