@@ -33,17 +33,20 @@ include tests/tests.mk .ci/needs.mk packaging/dist.mk tests/benches/benches.mk d
 help: ## List these targets (ALL=1: also benchmarks, packages and the parts of the tests)
 	@grep -hE '^[a-z-]+:.*##' $(if $(ALL),$(MAKEFILE_LIST),Makefile) | sed -E 's/:.*## /\t/' | expand -t 20
 
+# Shows a command's messages only if it fails. The sweep has printed the warnings, and the plot and the report have them too.
+without_warnings = { messages=$$($(1) 2>&1 >&3) || { echo "$$messages" >&2; false; }; } 3>&1
+
 # The analyzer is built after the recording, so that the first result comes sooner and no compiler disturbs it.
 # Without sync, the kernel writes the build's files during the first runs, which can stall etcd's disk.
 demo: needs-demo ## Record a follower with a delay and, where possible, with packet loss, and plot it
 	cargo build --workspace --bin recorder
 	@sync --file-system $(RECORDER)
-	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir "$(RESULTS)"
+	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir "$(RESULTS)" >/dev/null
 	@printf '\nBuilding analyze for the plot and the report; the first time takes about as long as for the recorder.\n'
 	@cargo build --quiet --workspace --bins
-	@printf 'Plot:   ' && $(ANALYZE) plot --sweep latest --dir "$(RESULTS)"
-	@printf 'Report: ' && $(ANALYZE) report --sweep latest --dir "$(RESULTS)"
 	@echo 'To use both programs: export PATH="$(abspath $(PROGRAMS)):$$PATH"'
+	@printf 'Plot:   ' && $(call without_warnings,$(ANALYZE) plot --sweep latest --dir "$(RESULTS)")
+	@printf 'Report: ' && $(call without_warnings,$(ANALYZE) report --sweep latest --dir "$(RESULTS)")
 
 install: needs-install ## Build optimised programs, and put them into ~/.local/bin (PREFIX=/usr/local: into its bin)
 	cargo build --release --workspace --bins

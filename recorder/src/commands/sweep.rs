@@ -77,7 +77,6 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     }
     let shares = jobs::assign_cpus(&mut manifest, args)?;
 
-    left_out::print(&manifest);
     if args.dry_run {
         return preview::print_dry_run(&manifest, until.as_mut(), args).map(|()| 0);
     }

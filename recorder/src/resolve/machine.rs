@@ -15,6 +15,18 @@ use terminal_text::bytes_in_words;
 /// The mechanisms that act on real packets, the better one first.
 pub(crate) const PACKET_MECHANISMS: [Mechanism; 2] = [Mechanism::Netem, Mechanism::Queue];
 
+/// What the members need to have a network namespace each.
+pub(super) const NAMESPACE_REQUIREMENTS: [Requirement; 2] = [Requirement::Namespaces, Requirement::Ip];
+
+/// What is missing and how to get it, in a few words.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Shortage {
+    /// A noun phrase.
+    pub missing: &'static str,
+    /// An instruction.
+    pub remedy: &'static str,
+}
+
 /// Something that a machine may lack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Requirement {
@@ -38,6 +50,23 @@ impl Requirement {
         Ok(problem)
     }
 
+    /// Describes the requirement for a machine that lacks it.
+    pub(super) fn shortage(self) -> Shortage {
+        let (missing, remedy) = match self {
+            Self::Namespaces => ("user namespaces", "allow user namespaces as `recorder doctor` explains"),
+            Self::Mechanism(Mechanism::Queue) if faults::check_programs(Mechanism::Queue).is_err() => {
+                ("iptables", "install iptables")
+            }
+            Self::Mechanism(Mechanism::Queue) => ("NFQUEUE", "use a kernel with NFQUEUE"),
+            Self::Mechanism(Mechanism::Netem) if faults::check_programs(Mechanism::Netem).is_ok() => {
+                ("netem", "use a kernel with netem")
+            }
+            Self::Ip | Self::Mechanism(Mechanism::Netem) => ("iproute2", "install iproute2"),
+            Self::Mechanism(mechanism) => (mechanism.as_str(), "follow the advice of `recorder doctor`"),
+        };
+        Shortage { missing, remedy }
+    }
+
     fn try_out(self) -> Result<Result<()>> {
         match self {
             Self::Namespaces => sandbox::try_inside(|| network::find_ip().map_or(Ok(()), |_| network::try_here())),
@@ -54,7 +83,7 @@ impl Requirement {
 
 /// Returns what keeps the members from having a network namespace each.
 pub(crate) fn namespace_problems() -> Result<Vec<Error>> {
-    Ok([Requirement::Namespaces.problem()?, Requirement::Ip.problem()?].into_iter().flatten().collect())
+    NAMESPACE_REQUIREMENTS.into_iter().filter_map(|requirement| requirement.problem().transpose()).collect()
 }
 
 pub(crate) fn has_namespaces() -> Result<bool> {

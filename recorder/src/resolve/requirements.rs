@@ -81,7 +81,7 @@ impl Shortfall {
             data_dir::remove_stale(data);
             self.space = machine::check_space(cluster, data).err();
         }
-        self.features.extend(sandbox::problems(cluster, faults)?);
+        self.features.extend(sandbox::problems(cluster, faults)?.into_iter().map(|problem| problem.error));
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use recorder_system::reporter;
 use run_folder::RunSpec;
 use run_folder::spec::{ClusterSpec, CongestionControl, FaultSpec, Loopback};
 
-use super::machine::{self, PACKET_MECHANISMS, Requirement};
+use super::machine::{self, NAMESPACE_REQUIREMENTS, PACKET_MECHANISMS, Requirement, Shortage};
 
 /// Moves a command's runs behind the relay if they cannot be recorded otherwise. Runs without a delay move with them,
 /// because a baseline must have the same overhead.
@@ -57,24 +57,45 @@ fn need_for_packets<'a>(cluster: &ClusterSpec, faults: impl IntoIterator<Item = 
     Some(format!("--congestion-control {}", cluster.congestion_control?.algorithm()?))
 }
 
+/// A reason why a run cannot be recorded in a sandbox on this machine.
+#[derive(Debug)]
+pub(crate) struct Problem {
+    /// The short form.
+    pub shortage: Shortage,
+    /// The chain of causes.
+    pub error: Error,
+}
+
+impl Problem {
+    fn new(missing: Requirement, error: Error) -> Self {
+        Self { shortage: missing.shortage(), error }
+    }
+}
+
 /// Returns everything that the network and the faults of a fitted run lack on this machine.
-pub(crate) fn problems(cluster: &ClusterSpec, faults: &[&FaultSpec]) -> Result<Vec<Error>> {
+pub(crate) fn problems(cluster: &ClusterSpec, faults: &[&FaultSpec]) -> Result<Vec<Problem>> {
     let mut problems = Vec::new();
     if let Some(need) = need_for_packets(cluster, faults.iter().copied()) {
-        for problem in machine::namespace_problems()? {
-            problems.push(problem.map_message(|cause| format!("{need} needs the full sandbox, but {cause}")));
+        for requirement in NAMESPACE_REQUIREMENTS {
+            if let Some(error) = requirement.problem()? {
+                let error = error.map_message(|cause| format!("{need} needs the full sandbox, but {cause}"));
+                problems.push(Problem::new(requirement, error));
+            }
         }
         if cluster.loopback.is_some() {
-            let problem = Error::environment(format!("{need} needs real packets, which the relay does not see"));
-            problems
-                .push(problem.hint("remove --mechanism relay, or start a new sweep if this one began with the relay"));
+            let error = Error::environment(format!("{need} needs real packets, which the relay does not see"))
+                .hint("remove --mechanism relay, or start a new sweep if this one began with the relay");
+            let shortage = Shortage { missing: "a network without the relay", remedy: "start a new sweep" };
+            problems.push(Problem { shortage, error });
         }
     }
     if cluster.loopback.is_none() && has_round_trip(cluster) {
-        problems.extend(Requirement::Mechanism(Mechanism::Queue).problem()?.map(|problem| problem.context("--rtt")));
+        let queue = Requirement::Mechanism(Mechanism::Queue);
+        problems.extend(queue.problem()?.map(|error| Problem::new(queue, error.context("--rtt"))));
     }
     if !cluster.conditions.disk_latencies.is_empty() {
-        problems.extend(Requirement::Mechanism(Mechanism::Seccomp).problem()?);
+        let seccomp = Requirement::Mechanism(Mechanism::Seccomp);
+        problems.extend(seccomp.problem()?.map(|error| Problem::new(seccomp, error)));
     }
     for fault in faults {
         problems.extend(mechanism_problem(fault)?);
@@ -82,16 +103,18 @@ pub(crate) fn problems(cluster: &ClusterSpec, faults: &[&FaultSpec]) -> Result<V
     Ok(problems)
 }
 
-/// Returns why none of the mechanisms that a fault may use works.
-fn mechanism_problem(fault: &FaultSpec) -> Result<Option<Error>> {
-    let mut problems = Vec::new();
-    for mechanism in
-        fault.mechanism.map_or_else(|| kinds::automatic_mechanisms(fault.effect).collect(), |one| vec![one])
-    {
-        let Some(problem) = Requirement::Mechanism(mechanism).problem()? else { return Ok(None) };
-        problems.push(problem);
+/// Returns why none of the mechanisms that a fault may use works. The last one needs the least, so it gives the remedy.
+fn mechanism_problem(fault: &FaultSpec) -> Result<Option<Problem>> {
+    let mechanisms = match fault.mechanism {
+        Some(chosen) => vec![chosen],
+        None => kinds::automatic_mechanisms(fault.effect).collect(),
+    };
+    let mut errors = Vec::new();
+    for &mechanism in &mechanisms {
+        let Some(error) = Requirement::Mechanism(mechanism).problem()? else { return Ok(None) };
+        errors.push(error);
     }
-    Ok(Some(Error::join(problems)))
+    Ok(mechanisms.last().map(|&last| Problem::new(Requirement::Mechanism(last), Error::join(errors))))
 }
 
 /// Says once for each command that the members run on loopback ports, unless the machine lacks nothing.

@@ -56,7 +56,8 @@ fn relay_replaces_missing_netem_and_nfqueue() {
 #[test]
 fn built_in_sweep_names_what_it_leaves_out() {
     let finished = run(&mut without_namespaces(Workplace::new().recorder("sweep quick --dry-run"))).expect_code(0);
-    assert!(finished.stderr.contains("leaves out 2 experiments (loss5_mid, loss20_mid)"), "{}", finished.stderr);
+    let warning = "leaves out 2 experiments (loss5_mid, loss20_mid); to record everything, allow user namespaces as";
+    assert!(finished.stderr.contains(warning), "{}", finished.stderr);
     assert!(finished.stdout.contains("delay50_mid") && !finished.stdout.contains("loss"), "{}", finished.stdout);
 }
 

@@ -1,8 +1,7 @@
 //! Leaves out the experiments of a built-in plan that this machine cannot record. A plan file is refused instead.
 
 use itertools::Itertools;
-use recorder_system::error::{Error, Result};
-use run_folder::SweepManifest;
+use recorder_system::error::Result;
 use run_folder::in_words::counted;
 use run_folder::manifest::Role;
 use run_folder::sweep::LeftOut;
@@ -11,19 +10,19 @@ use crate::plan::sweep::SweepPlan;
 use crate::resolve::{ResolvedCluster, sandbox};
 use crate::ui::terminal;
 
-/// Removes the runs that a sandbox cannot record here. If no experiment would remain, keeps all for the refusal.
+/// Removes the runs that a sandbox cannot record here, with a warning. If no experiment would remain, keeps all for the
+/// refusal.
 pub(super) fn remove_impossible(plan: &mut SweepPlan) -> Result<Option<LeftOut>> {
     let mut possible = Vec::new();
     let mut labels = Vec::new();
-    let mut problems = Vec::new();
+    let mut shortages = Vec::new();
     for run in &plan.runs {
-        // The first problem suffices as a reason; `doctor` has the others.
-        match sandbox::problems(&run.spec.cluster, &run.spec.faults().collect_vec())?.into_iter().next() {
-            Some(problem) => {
-                labels.push(run.spec.label.clone());
-                problems.push(problem);
-            }
-            None => possible.push(run.clone()),
+        let problems = sandbox::problems(&run.spec.cluster, &run.spec.faults().collect_vec())?;
+        if problems.is_empty() {
+            possible.push(run.clone());
+        } else {
+            labels.push(run.spec.label.clone());
+            shortages.extend(problems.iter().map(|problem| problem.shortage));
         }
     }
     if labels.is_empty() || possible.iter().all(|run| run.role != Role::Experiment) {
@@ -33,7 +32,14 @@ pub(super) fn remove_impossible(plan: &mut SweepPlan) -> Result<Option<LeftOut>>
     // Shorter labels first, so that loss5 comes before loss10.
     labels.sort_by_key(|label| (label.as_str().len(), label.clone()));
     labels.dedup();
-    Ok(Some(LeftOut { labels, reason: problems.iter().map(Error::message).unique().join("; ") }))
+    terminal::line(format_args!(
+        "warning: this sweep leaves out {} ({}); to record everything, {}",
+        counted(labels.len(), "experiment"),
+        labels.iter().join(", "),
+        shortages.iter().map(|shortage| shortage.remedy).unique().join(", and ")
+    ));
+    let missing = shortages.iter().map(|shortage| shortage.missing).unique().join(" and ");
+    Ok(Some(LeftOut { labels, reason: format!("it lacked {missing}") }))
 }
 
 /// Says in a dry run what the sweep itself would be refused for.
@@ -44,7 +50,7 @@ pub(super) fn warn_of_refusal(plan: &SweepPlan) -> Result<()> {
         {
             terminal::line(format_args!(
                 "warning: {}",
-                problem.context("this sweep cannot be recorded on this machine")
+                problem.error.context("this sweep cannot be recorded on this machine")
             ));
             break;
         }
@@ -67,15 +73,4 @@ pub(super) fn remove_unsupported_controls(plan: &mut SweepPlan, cluster: &Resolv
         }
     }
     plan.runs.retain(|run| !unsupported.contains(&run.spec.label));
-}
-
-/// Names the experiments that a sweep leaves out, if any.
-pub(super) fn print(sweep: &SweepManifest) {
-    if let Some(LeftOut { labels, reason }) = &sweep.left_out {
-        terminal::line(format_args!(
-            "warning: this sweep leaves out {} ({}): {reason}\nhint: `recorder doctor` says how to get what is missing",
-            counted(labels.len(), "experiment"),
-            labels.iter().join(", ")
-        ));
-    }
 }

@@ -21,7 +21,7 @@ use super::disturbed::{self, Reruns};
 use super::estimate::Estimator;
 use super::slots::{Job, Slots};
 use super::until::Until;
-use super::{COMMAND, gaps, jobs, left_out, summary};
+use super::{COMMAND, gaps, jobs, summary};
 use crate::cli::{Places, SweepCommand};
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::launch::{Batch, EndMessage, Stop};
@@ -337,7 +337,6 @@ impl<'a> RunningSweep<'a> {
         let runs = counted(total, "run");
         let gaps = gaps::describe(manifest, results, self.start_unix_ns).map(|gaps| format!("; {gaps}"));
         terminal::line(format_args!("{} of {runs} finished in {elapsed}{}", total - left, gaps.unwrap_or_default()));
-        left_out::print(manifest);
         // The clients' host does not know the results folder of the machine that started it.
         let resume = if hosts::is_client_host() { None } else { manifest.command_to_resume(results) };
         if stop.is_none() {
