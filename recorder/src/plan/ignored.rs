@@ -67,28 +67,44 @@ pub(crate) fn not_inherited(options: &RunOptions) -> Vec<OptionError> {
 }
 
 fn describe_defaults(option: &str, fault: &ExtraFault, first: &RunOptions) -> Option<OptionError> {
-    let mut defaults = Vec::new();
-    let mut settings = vec![fault.text.clone()];
+    let mut candidates = Vec::new();
     if !fault.has_target && first.target != Target::Follower {
-        defaults.push("hits a follower");
-        settings.push(format!("target={}", first.target));
+        candidates.push(("hits a follower", format!("target={}", first.target)));
     }
     if let Some(at) = first.at.filter(|at| at.0 > 0 && !fault.has_start) {
-        defaults.push("starts at 0 s");
-        settings.push(format!("at={at}"));
-        if fault.spec.for_ms.is_none() && !fault.spec.effect.is_maintenance() {
-            settings.extend(first.lasting.map(|lasting| format!("for={lasting}")));
+        let needs_length = fault.spec.for_ms.is_none() && !fault.spec.effect.is_maintenance();
+        let window = match first.lasting {
+            Some(lasting) if needs_length => format!("at={at} for={lasting}"),
+            _ => format!("at={at}"),
+        };
+        candidates.push(("starts at 0 s", window));
+    }
+    let mut defaults = Vec::new();
+    let mut advice = fault.text.clone();
+    for (default, setting) in candidates {
+        let extended = format!("{advice} {setting}");
+        if can_replace(first, fault, &extended) {
+            defaults.push(default);
+            advice = extended;
         }
     }
     if defaults.is_empty() {
         return None;
     }
     let error = OptionError::new(option, format!("{}, unlike the first fault", defaults.join(" and ")));
-    Some(
-        error
-            .value(quoted(&fault.text))
-            .hint(format!("to match the first fault, write {}", quoted(&settings.join(" ")))),
-    )
+    Some(error.value(quoted(&fault.text)).hint(format!("to match the first fault, write {}", quoted(&advice))))
+}
+
+/// Whether writing `text` instead of a further fault would give the recorder no new reason to refuse the run.
+fn can_replace(options: &RunOptions, fault: &ExtraFault, text: &str) -> bool {
+    let Ok(replacement) = text.parse::<ExtraFault>() else { return false };
+    let mut advised = options.clone();
+    let further = advised.also.iter_mut().chain(advised.tasks.iter_mut().map(|task| &mut task.0));
+    for other in further.filter(|other| *other == fault) {
+        other.clone_from(&replacement);
+    }
+    let label = "advice".parse().expect("a valid label");
+    super::run(&label, &advised).is_ok() || super::run(&label, options).is_err()
 }
 
 #[cfg(test)]
@@ -130,6 +146,20 @@ mod tests {
         ];
         for keys in cases {
             assert_eq!(warnings(keys), "", "{keys:?}");
+        }
+    }
+
+    #[test]
+    fn target_is_suggested_only_where_it_is_accepted() {
+        let cases = [
+            ("leader", "do", "move-leader"),
+            ("all", "do", "write-burst 5"),
+            ("all", "also", "loss 1% peer=etcd1"),
+            // Two faults cannot act on one process.
+            ("leader", "also", "cpu 5%"),
+        ];
+        for (target, option, text) in cases {
+            assert_eq!(warnings(&[("fault", "pause"), ("target", target), (option, text)]), "");
         }
     }
 
