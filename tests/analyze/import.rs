@@ -111,10 +111,25 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     // The imported baseline is what the imported run without a `before` is compared with, or else nothing is.
     let delta = run(&mut place.analyze("delta --by label")).expect_code(0);
     assert!(delta.stdout.contains("slowleader_mid20ms") && delta.stderr.contains("imported"), "{}", delta.stdout);
-    let by_member = run(&mut place.analyze("throughput --by member --pattern slow*")).expect_code(1);
+    let by_member = run(&mut place.analyze("throughput --by member --pattern slow*")).expect_code(3);
     assert!(by_member.stderr.contains("does not record which member"), "{}", by_member.stderr);
     let by_worker = place.table("summary --by worker --pattern slow*");
     assert!(!by_worker.is_empty() && by_worker.iter().all(|row| row["worker"].is_null()), "{by_worker:?}");
+}
+
+#[test]
+fn grouping_by_member_leaves_out_logs_without_members() {
+    let place = Workplace::with_runs("docs/pictures/loss.tar.zst", &["loss5_mid"]);
+    let commands =
+        ["summary --by member --format csv", "delta --by role --format csv", "plot --kind latency --by role"];
+    let before = commands.map(|command| run(&mut place.analyze(command)).expect_code(0).stdout);
+    let log = workspace().join("tests/fixtures/older_runs/20231114_221320_slowleader_mid20ms");
+    run(place.analyze("import").arg(log)).expect_code(0);
+    for (command, expected) in commands.into_iter().zip(before) {
+        let finished = run(&mut place.analyze(command)).expect_code(0);
+        assert_eq!(finished.stdout, expected);
+        assert!(finished.stderr.contains("left out 20231114_221320_slowleader_mid20ms"), "{}", finished.stderr);
+    }
 }
 
 #[test]

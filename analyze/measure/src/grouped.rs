@@ -8,9 +8,11 @@ pub mod requests;
 mod tables;
 
 use analyze_read::load::Run;
+use analyze_read::{Error, Message, Messages, Result};
 use clap::Args;
 pub use key::{COLUMNS, Key, OperationKey};
 pub use pool::{Pool, PooledRun, cell_text};
+use run_folder::in_words::enumerate;
 use run_folder::phases::Phase;
 pub use tables::TableKind;
 
@@ -43,9 +45,10 @@ pub struct Grouping {
 }
 
 impl Grouping {
-    /// Applies the condition's terms about factors to `runs`, and returns the grouping for the operations of the
-    /// remaining runs and their baselines. If no run meets them, nothing changes, which gives an empty table.
-    pub fn select_runs(&self, runs: &mut Vec<Run>) -> analyze_read::Result<Self> {
+    /// Keeps the runs that can be grouped and meet the condition's terms about factors. Returns the grouping for the
+    /// operations of these runs and their baselines. If no run meets the terms, all stay, which gives an empty table.
+    pub fn select_runs(&self, runs: &mut Vec<Run>, messages: &mut Messages) -> Result<Self> {
+        self.leave_out_ungroupable(runs, messages)?;
         let Some(condition) = &self.condition else { return Ok(self.clone()) };
         let matching = condition.matching_runs(runs)?;
         if matching.is_empty() {
@@ -53,6 +56,24 @@ impl Grouping {
         }
         *runs = matching;
         Ok(Self { condition: condition.for_operations(), ..self.clone() })
+    }
+
+    /// Removes the imported runs that lack the value of a key. Fails if that leaves none.
+    fn leave_out_ungroupable(&self, runs: &mut Vec<Run>, messages: &mut Messages) -> Result<()> {
+        for key in self.operation_keys() {
+            let names: Vec<_> = runs.extract_if(.., |run| !key.is_known_in(run)).map(|run| run.listed.run).collect();
+            if names.is_empty() {
+                continue;
+            }
+            let names = enumerate(&names, 3);
+            let detail = if key == OperationKey::Role { ", or which was slow" } else { "" };
+            let cause = format!("the imported log does not record which member received each request{detail}");
+            if runs.is_empty() {
+                return Err(Error::nothing(format!("cannot group {names}: {cause}\nhint: group by another key")));
+            }
+            messages.warn(Message::left_out(format!("left out {names}: {cause}")));
+        }
+        Ok(())
     }
 
     /// Whether the condition may drop some of a phase's time, so that the length of the phase gives no rate.

@@ -46,7 +46,7 @@ pub(super) fn select_runs(
     messages: &mut Messages,
 ) -> Result<(OpenRuns, Grouping)> {
     let mut runs = select(selection, capacity, messages)?;
-    let grouping = grouping.select_runs(&mut runs.runs)?;
+    let grouping = grouping.select_runs(&mut runs.runs, messages)?;
     time_window::check(grouping.window, &runs)?;
     Ok((runs, grouping))
 }

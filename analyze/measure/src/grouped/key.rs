@@ -2,9 +2,11 @@
 
 use std::str::FromStr;
 
+use analyze_read::load::Run;
 use clap::ValueEnum;
 
 use crate::sql::factors::{FACTORS, Factor};
+use crate::sql::recorded::knows_slow_members;
 use crate::table_row::{Documented, documented};
 
 /// The columns that keys add to a table, other than factors.
@@ -38,6 +40,17 @@ impl OperationKey {
             Self::Outcome => "outcome",
             Self::Error => "error",
             Self::Worker => "worker",
+        }
+    }
+
+    /// Whether the run's requests have this key. An imported log knows their member only if it has a single endpoint.
+    pub(super) fn is_known_in(self, run: &Run) -> bool {
+        let manifest = &run.listed.manifest;
+        let knows_members = manifest.imported.is_none() || manifest.cluster.members.len() == 1;
+        match self {
+            Self::Member => knows_members,
+            Self::Role => knows_members && knows_slow_members(run),
+            Self::Kind | Self::Phase | Self::Outcome | Self::Error | Self::Worker => true,
         }
     }
 

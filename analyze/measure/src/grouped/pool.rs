@@ -96,7 +96,6 @@ impl Grouping {
         needed.dedup();
         for part in Recorded::Operations.read(run, info, kinds, &needed)? {
             let mut part = part?;
-            check_members_known(run, &keys, &part)?;
             if let Some(condition) = &self.condition {
                 part = filter_rows(&part, &part, condition.predicate()).map_err(|error| condition.failure(&error))?;
             }
@@ -125,16 +124,6 @@ impl Grouping {
 /// The same strength may be a delay and a loss, or on the leader and on a follower.
 fn has_unlike_runs(grouping: &Grouping, runs: &[Run]) -> bool {
     grouping.pools(runs).is_ok_and(|pools| pools.iter().any(Pool::is_mixed))
-}
-
-fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> PolarsResult<()> {
-    for key in keys.iter().filter(|key| matches!(key, OperationKey::Member | OperationKey::Role)) {
-        let is_unknown = run.listed.manifest.imported.is_some() && part.column(key.source())?.null_count() > 0;
-        let detail = if *key == OperationKey::Role { ", or which was slow" } else { "" };
-        polars_ensure!(!is_unknown, ComputeError: "imported run {} does not record which member received each request{detail}\n\
-             hint: group by a key other than member or role", run.listed.run);
-    }
-    Ok(())
 }
 
 impl Pool<'_> {

@@ -360,9 +360,7 @@ impl Deriver<'_> {
             ["healthy", "healthy leader", "healthy follower", "slow", "slow leader", "slow follower"];
         let slow_members = slow_members(&self.run.listed.manifest, &self.run.listed.faults);
         let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
-        // If an import does not say whom its fault hit, no member is known to be healthy.
-        let is_known =
-            self.run.listed.manifest.imported.is_none() || self.run.factors.fault.is_none() || !slow_members.is_empty();
+        let is_known = knows_slow_members(self.run);
         let members = self.members(rows)?;
         let operations = members.iter().zip(integers(rows, "intended_ns")?.into_no_null_iter());
         let indices = operations.map(|(member, due_ns)| {
@@ -378,6 +376,14 @@ impl Deriver<'_> {
         });
         texts(&ROLES, indices.collect())
     }
+}
+
+/// If an import does not say whom its fault hit, no member is known to be healthy.
+pub(crate) fn knows_slow_members(run: &Run) -> bool {
+    let listed = &run.listed;
+    listed.manifest.imported.is_none()
+        || run.factors.fault.is_none()
+        || !slow_members(&listed.manifest, &listed.faults).is_empty()
 }
 
 fn clock_dtype() -> DataType {

@@ -37,7 +37,7 @@ pub(super) fn draw(
     } else {
         select(selection, CapacityRuns::LeaveOut, messages)?
     };
-    let grouping = options.grouping.select_runs(&mut opened.runs)?;
+    let grouping = options.grouping.select_runs(&mut opened.runs, messages)?;
     check_grouping(&grouping, options.app)?;
     let (from_s, to_s) = figure.time_axis(seconds(longest_ns(opened.iter()).max(1)))?;
     let added = if !options.app && has_whole_run_fault(&opened) {
