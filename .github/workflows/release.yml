@@ -1,62 +1,69 @@
-# Builds what people download when a version is tagged (v0.1.0), tries it, and attaches it to the tag's release.
+# Builds what people download, tests it, and attaches it to the release of a tag such as v0.8.0. Each platform is
+# published if its own jobs pass. Started by hand on a branch, it is a rehearsal: the files stay artifacts of the run.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 jobs:
-  build:
+  build-linux:
     strategy:
-      matrix:
-        # The jobs for ARM have never run.
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+      fail-fast: false
+      matrix: &linux
+        include:
+          - { runner: ubuntu-24.04, platform: x86_64-linux }
+          - { runner: ubuntu-24.04-arm, platform: aarch64-linux }
     runs-on: ${{ matrix.runner }}
     # Programs built on Debian 12 run with glibc 2.34, whatever the runner has. The tests' sandbox needs the privileges.
     container:
       image: python:3.15-bookworm
       options: --privileged
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: dtolnay/rust-toolchain@stable
-      - run: make dist
       - run: make test-dist PROFILE=distribution
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v7
         with:
-          name: ${{ matrix.runner }}
+          name: untested-${{ matrix.platform }}
           path: target/dist/*
           if-no-files-found: error
 
-  # On real hardware, where `make test-arm` only emulates it.
-  test-arm:
-    runs-on: ubuntu-24.04-arm
+  # The container of build-linux has no Docker engine, so the wheel is tried with Compose on the runner itself.
+  test-linux:
+    needs: build-linux
+    # A platform that was not built fails at the download, and leaves the other one alone.
+    if: ${{ !cancelled() }}
+    strategy:
+      fail-fast: false
+      matrix: *linux
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
-      - run: rustup toolchain install stable --profile minimal
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: make test
-
-  # The container of `build` has no Docker engine, so the wheel is tried with Compose on the runner itself.
-  compose:
-    needs: build
-    runs-on: ubuntu-24.04
-    env:
-      LAGGARD_REQUIRE_ALL: "1"
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
-          name: ubuntu-24.04
+          name: untested-${{ matrix.platform }}
           path: target/dist
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - run: .ci/need etcd=etcd-server etcdctl=etcd-client ip=iproute2 iptables-restore=iptables
-      - run: tests/support/dist-compose target/dist
+      - run: LAGGARD_REQUIRE_ALL=1 tests/support/dist-compose target/dist
+      - name: Test on real ARM hardware, which no other workflow does
+        if: runner.arch == 'ARM64'
+        run: |
+          rustup toolchain install stable --profile minimal
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+          make test
+      - uses: actions/upload-artifact@v7
+        with:
+          name: ${{ matrix.platform }}
+          path: target/dist/*
 
   # Without the recorder, which needs Linux.
   build-analyze:
@@ -76,9 +83,9 @@ jobs:
       PYTHONUTF8: "1"
     steps:
       - run: git config --global core.autocrlf false && git config --global core.longpaths true
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install stable --profile minimal
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - run: python -m pip install 'maturin>=1.17,<2' wheel
@@ -90,24 +97,31 @@ jobs:
           python -m pip install target/dist/*.whl
           analyze plot --dir docs/pictures/start.tar.zst --output target/plot.png
           python -c "import laggard; laggard.open('docs/pictures/start.tar.zst').plot().save('target/plot.pdf')"
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v7
         with:
-          name: ${{ matrix.runner }}
+          name: ${{ matrix.platform }}
           path: target/dist/*
           if-no-files-found: error
 
-  release:
-    needs: [build, test-arm, compose, build-analyze]
-    runs-on: ubuntu-latest
+  publish:
+    needs: [test-linux, build-analyze]
+    if: ${{ !cancelled() && github.ref_type == 'tag' }}
+    strategy:
+      fail-fast: false
+      # The first one creates the release.
+      max-parallel: 1
+      matrix:
+        platform: [x86_64-linux, aarch64-linux, x86_64-windows, aarch64-macos]
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
     env:
       GH_TOKEN: ${{ github.token }}
-      GH_REPO: ${{ github.repository }}
-      TAG: ${{ github.ref_name }}
+      PLATFORM: ${{ matrix.platform }}
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
-          merge-multiple: true
-      # No file has the tag's version if Cargo.toml has another.
-      - run: gh release create "$TAG" --verify-tag --generate-notes laggard-"${TAG#v}"-* laggard_"${TAG#v}"_*
+          name: ${{ matrix.platform }}
+          path: target/dist
+      - run: packaging/publish "$GITHUB_REF_NAME" "$PLATFORM" target/dist

@@ -87,3 +87,31 @@ fn old_protoc_is_refused_before_the_build() {
         .expect_code(0);
     }
 }
+
+/// Publishes a folder with the files of one platform, with a `gh` that prints its arguments.
+fn publish(tag: &str, has_release: bool) -> Finished {
+    run_with_stubs(&format!(
+        r#"stub gh 'echo "gh $*"; [ "$2" != view ] || {has_release}'
+           dist=$STUBS/dist && mkdir "$dist"
+           printf abc | tee "$dist"/laggard{{-1.2.3-x86_64-linux.tar.gz,_1.2.3_amd64.deb,-1.2.30-old.whl}} >/dev/null
+           packaging/publish {tag} x86_64-linux "$dist"
+           cat "$dist/SHA256SUMS-x86_64-linux""#
+    ))
+}
+
+#[test]
+fn each_platform_is_published_with_its_checksums() {
+    // The digest of "abc" in FIPS 180-2.
+    const DIGEST: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+    for has_release in [false, true] {
+        let output = publish("v1.2.3", has_release).expect_code(0).stdout;
+        assert_eq!(output.contains("gh release create v1.2.3"), !has_release, "{output}");
+        let upload = output.lines().find(|line| line.starts_with("gh release upload v1.2.3")).unwrap();
+        for file in ["laggard-1.2.3-x86_64-linux.tar.gz", "laggard_1.2.3_amd64.deb"] {
+            assert!(upload.contains(file) && output.contains(&format!("\n{DIGEST}  {file}\n")), "{output}");
+        }
+        assert!(upload.ends_with("/SHA256SUMS-x86_64-linux") && !output.contains("old.whl"), "{output}");
+    }
+    let refused = publish("v1.2.4", false).expect_code(1);
+    assert!(refused.stdout.is_empty() && refused.stderr.contains("the version in Cargo.toml"), "{refused:?}");
+}
