@@ -276,9 +276,18 @@ fn programs_alone_have_the_features_that_they_are_tested_with() {
 #[test]
 fn lightly_optimised_packages_depend_on_no_unoptimised_one() {
     let manifest: toml::Table = std::fs::read_to_string(workspace().join("Cargo.toml")).unwrap().parse().unwrap();
+    let mut packages = toml::Table::new();
+    // The second profile inherits the levels of the first.
+    for profile in ["release", "distribution"] {
+        packages.extend(manifest["profile"][profile]["package"].as_table().unwrap().clone());
+        check_levels(profile, &packages);
+    }
+}
+
+fn check_levels(profile: &str, packages: &toml::Table) {
     let mut unoptimised = Vec::new();
     let mut lightly_optimised = Vec::new();
-    for (package, settings) in manifest["profile"]["release"]["package"].as_table().unwrap() {
+    for (package, settings) in packages {
         match settings["opt-level"].as_integer() {
             // Bindings only declare functions.
             Some(0) if !package.ends_with("-sys") => unoptimised.push(package),
@@ -290,7 +299,7 @@ fn lightly_optimised_packages_depend_on_no_unoptimised_one() {
     for package in lightly_optimised {
         for line in tree(&["--package", package], "normal,no-proc-macro", "{p}") {
             let is_unoptimised = unoptimised.iter().any(|name| line.starts_with(&format!("{name} ")));
-            assert!(!is_unoptimised, "{line} slows {package} down; optimise it in the profile `release`");
+            assert!(!is_unoptimised, "{line} slows {package} down; optimise it in the profile `{profile}`");
         }
     }
 }

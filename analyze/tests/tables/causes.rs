@@ -182,7 +182,9 @@ fn raised_metrics_fit_the_terminal() {
     ];
     let judged = judged(&runs);
     let text = text::causes::table(&judged, false).expect("a table").to_string();
-    assert!(text.contains("raised") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
+    let mut fsync_rows = text.lines().filter(|line| line.trim_start().starts_with("wal_fsync_p99_ms"));
+    assert!(fsync_rows.any(|row| row.ends_with(" raised")), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
 
 #[test]

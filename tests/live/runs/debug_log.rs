@@ -1,6 +1,7 @@
 //! The debug log that `RUST_LOG` selects.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
 
 use end_to_end::external_cluster::Foreign;
 use end_to_end::user_home::Home;
@@ -8,6 +9,7 @@ use end_to_end::{Workplace, run, wrapped};
 
 /// A run with a forked process and a fault process. A null fault is confirmed on a busy machine too.
 const RUN: &str = "run logged --rate 20 --warm-up 0 --duration 3 --fault null --target follower --at 1 --for 1";
+const CTRL_C: &[u8] = b"\x03";
 
 /// Returns the module of each event in `output`.
 fn logging_modules(output: &str) -> Vec<&str> {
@@ -49,13 +51,20 @@ fn events_do_not_continue_the_progress_line() {
     let place = Workplace::new();
     let mut on_terminal = Command::new("sh");
     on_terminal.args(["-c", r#"exec script --quiet --return --command "stty cols 100 rows 24; $*" /dev/null"#, "sh"]);
-    let mut command = wrapped(on_terminal, &place.recorder(RUN));
-    let output = run(command.env("RUST_LOG", "debug")).expect_code(0).stdout;
-    let mut lines = output.lines().filter(|line| line.contains(" DEBUG ") && line.contains("ops/s")).peekable();
-    assert!(lines.peek().is_some(), "no event followed a progress line:\n{output}");
+    // Requests to the paused member fail, and are logged, until the test ends the run.
+    let failing = "run logged --rate 20 --warm-up 0 --duration 120 --deadline 100ms --fault pause --target follower";
+    let mut command = wrapped(on_terminal, &place.recorder(failing));
+    let mut terminal = command.env("RUST_LOG", "trace").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut output = BufReader::new(terminal.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let is_after_progress = |line: &String| line.contains(" TRACE ") && line.contains("ops/s");
+    let lines: Vec<_> = output.by_ref().filter(is_after_progress).take(2).collect();
+    assert_eq!(lines.len(), 2, "no event followed a progress line");
+    terminal.stdin.as_ref().unwrap().write_all(CTRL_C).unwrap();
+    output.for_each(drop);
+    terminal.wait().unwrap();
     for line in lines {
         let visible = line.rsplit("\r\x1b[2K").next().expect("a split has a part");
-        assert!(visible.contains(" DEBUG ") && !visible.contains("ops/s"), "{line:?}");
+        assert!(visible.contains(" TRACE ") && !visible.contains("ops/s"), "{line:?}");
     }
 }
 
