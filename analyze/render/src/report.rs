@@ -27,7 +27,7 @@ use analyze_read::load::{MissingRun, Selection};
 use analyze_read::{Message, Messages, Names, Result, Topic};
 use analyze_tables::conclusions::verdict::Verdict;
 use findings::design::group;
-use maud::Markup;
+use maud::Html;
 pub use page::html;
 use run_folder::SweepManifest;
 use run_folder::manifest::Role;
@@ -176,5 +176,5 @@ struct Section {
     /// Its anchor, which the table of contents links to.
     anchor: &'static str,
     title: &'static str,
-    content: Markup,
+    content: Html,
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signalfd::SignalFd;
+use nix::unistd::{getpgrp, tcgetpgrp};
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
 
@@ -28,8 +29,7 @@ impl Prompt {
     /// Returns `None` unless standard input is the terminal and this process is in its foreground. A background job
     /// would be stopped for reading it.
     pub fn open() -> Option<Self> {
-        // SAFETY: both calls only return numbers. The first returns -1 for anything but the controlling terminal.
-        if unsafe { libc::tcgetpgrp(libc::STDIN_FILENO) != libc::getpgrp() } {
+        if tcgetpgrp(io::stdin()) != Ok(getpgrp()) {
             return None;
         }
         // Not standard error, which may be redirected. Where this cannot be opened, nobody can be asked.

@@ -5,8 +5,7 @@
 /// starve etcd.
 pub fn wake_promptly() {
     // Both are best effort: on an older kernel the thread merely wakes later, and its lag is reported anyway.
-    // SAFETY: prctl takes plain integers here.
-    unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1 as libc::c_ulong, 0, 0, 0) };
+    let _ = nix::sys::prctl::set_timerslack(1);
     set_slice(SLICE_NS);
 }
 

@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 use analyze_tables::layout::TextTable;
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 /// Cells with more characters than this are broken into lines.
 const NOWRAP_CHARS_MAX: usize = 34;
@@ -18,9 +18,9 @@ const NOWRAP_CHARS_MAX: usize = 34;
 pub(crate) fn table(
     table: &TextTable,
     id: &str,
-    caption: impl Render,
+    caption: impl ToHtml,
     find_anchor: &dyn Fn(&str, Option<usize>) -> Option<String>,
-) -> Markup {
+) -> Html {
     let spans = table.spans();
     let mut indices = 0..;
     let has_spans = spans.iter().any(|(_, above)| !above.is_empty());
@@ -63,7 +63,7 @@ pub(crate) fn table(
 /// Returns a table for a notebook, with its style and without references to other elements.
 pub fn standalone(table: &TextTable) -> String {
     let rows = html! { @for part in table.parts() { (self::table(part, "", "", &|_, _| None)) } };
-    html! { div .laggard { style { (maud::PreEscaped(STYLE)) } (rows) } }.into_string()
+    html! { div .laggard { style { (Html::from_already_escaped_const(STYLE)) } (rows) } }.into_string()
 }
 
 /// Sets no colours, since notebooks are light or dark. The class is repeated to override the notebook's own styles,
@@ -78,7 +78,7 @@ fn begins_span(spans: &[(Range<usize>, &str)], at: usize) -> bool {
     at > 0 && spans.iter().any(|(columns, above)| columns.start == at && !above.is_empty())
 }
 
-fn span(columns: &Range<usize>, above: &str) -> Markup {
+fn span(columns: &Range<usize>, above: &str) -> Html {
     html! {
         @if above.is_empty() { td colspan=(columns.len()) {} }
         @else { th .over colspan=(columns.len()) scope="colgroup" { (above) } }
@@ -94,11 +94,11 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
     }
 }
 
-fn linked(text: &str, anchor: Option<String>) -> Markup {
+fn linked(text: &str, anchor: Option<String>) -> Html {
     html! { @if let Some(anchor) = anchor { a href={ "#" (anchor) } { (text) } } @else { (text) } }
 }
 
-fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool, anchor: Option<String>) -> Markup {
+fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool, anchor: Option<String>) -> Html {
     let text = text.trim();
     let within_noise = text.strip_suffix('~').filter(|_| is_right && !is_first);
     let mut classes: Vec<&str> = class(is_right, begins_span).into_iter().collect();

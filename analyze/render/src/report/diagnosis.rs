@@ -1,19 +1,19 @@
 //! Writes a diagnosis as one HTML page.
 
 use diagnosis::{Diagnosis, Finding};
-use maud::{Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::page::{HEAD, STYLE, without_controls};
 
 /// Writes the page; `svg` is its timeline.
 pub fn html(diagnosis: &Diagnosis, svg: &str) -> String {
     let page = html! {
-        (PreEscaped("<!DOCTYPE html>"))
+        (DOCTYPE)
         html lang="en" {
             head {
-                (PreEscaped(HEAD))
+                (Html::from_already_escaped_const(HEAD))
                 title { "Laggard diagnosis" }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 header { h1 { "Laggard diagnosis" } }
@@ -25,7 +25,7 @@ pub fn html(diagnosis: &Diagnosis, svg: &str) -> String {
                         }
                     }
                     @if diagnosis.timeline.is_some() {
-                        figure { div .scroll tabindex="0" { (PreEscaped(svg)) } }
+                        figure { div .scroll tabindex="0" { (Html::from_already_escaped(svg.to_owned())) } }
                     }
                     @for finding in &diagnosis.findings { (section(finding)) }
                     section {
@@ -39,7 +39,7 @@ pub fn html(diagnosis: &Diagnosis, svg: &str) -> String {
     without_controls(&page.into_string())
 }
 
-fn section(finding: &Finding) -> Markup {
+fn section(finding: &Finding) -> Html {
     html! {
         section {
             h2 { (finding.summary) }
@@ -57,7 +57,7 @@ fn section(finding: &Finding) -> Markup {
     }
 }
 
-fn fact(label: &str, values: impl IntoIterator<Item = Markup>) -> Markup {
+fn fact(label: &str, values: impl IntoIterator<Item = Html>) -> Html {
     let values: Vec<_> = values.into_iter().collect();
     html! {
         @if !values.is_empty() {

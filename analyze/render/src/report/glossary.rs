@@ -1,6 +1,6 @@
 //! The glossary of the report.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const WORDS: &[(&str, &str)] = &[
     (
@@ -90,6 +90,6 @@ const WORDS: &[(&str, &str)] = &[
 ];
 
 /// The glossary.
-pub(super) fn all() -> Markup {
+pub(super) fn all() -> Html {
     html! { dl .glossary { @for (word, meaning) in WORDS { dt { (word) } dd { (meaning) } } } }
 }

@@ -1,7 +1,7 @@
 //! Describes how each number was computed, from the doc comments of the code that computes it, so that the two cannot
 //! differ.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use run_folder::phases::GUARD_NS;
 
 const PHASES: &str = include_str!("../../../common/run-folder/src/phases.rs");
@@ -59,7 +59,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
 ];
 
 /// Every method with its documentation.
-pub(super) fn all() -> Markup {
+pub(super) fn all() -> Html {
     html! { dl .methods {
         @for (title, source, items) in METHODS {
             dt { (title) }
@@ -100,7 +100,7 @@ fn of_item(source: &str, declared: &str) -> String {
 
 /// Renders documentation: paragraphs, lists, `code`, *emphasis* and links, which become plain text. Everything from the
 /// first heading on is for programmers and left out.
-fn rendered(docs: &str) -> Markup {
+fn rendered(docs: &str) -> Html {
     let docs = docs.split("\n# ").next().unwrap_or_default();
     html! {
         @for paragraph in docs.split("\n\n").map(str::trim).filter(|paragraph| !paragraph.is_empty()) {
@@ -128,7 +128,7 @@ fn items(list: &str) -> Vec<String> {
     items
 }
 
-fn inline(text: &str) -> Markup {
+fn inline(text: &str) -> Html {
     // Pieces between backticks are code, those between asterisks outside of code are emphasised.
     let without_links = unlinked(text);
     html! {

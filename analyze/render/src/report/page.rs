@@ -5,7 +5,7 @@ use analyze_read::Result;
 use analyze_read::numbers::counted;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use findings::text::{enumerate, fault};
-use maud::{Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use run_folder::manifest::Role;
 use sha2::{Digest, Sha256};
 
@@ -57,13 +57,13 @@ pub fn html(report: &Report) -> Result<String> {
     let title = report.title.clone().unwrap_or_else(|| format!("Laggard: {}", report.subject));
     let warnings = report.warnings.len() + report.unreadable.len();
     let page = html! {
-        (PreEscaped("<!DOCTYPE html>"))
+        (DOCTYPE)
         html lang="en" {
             head {
-                (PreEscaped(HEAD))
+                (Html::from_already_escaped_const(HEAD))
                 (policy())
                 title { (title) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body data-files=(file_prefix) {
                 a .skip href="#content" { "Skip to the content" }
@@ -97,7 +97,7 @@ pub fn html(report: &Report) -> Result<String> {
                     } }
                     @for section in &last { (written(section, "", false)) }
                 }
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };
@@ -128,7 +128,7 @@ fn describe_question(part: &Part) -> String {
     if faults.is_empty() { "baselines and controls".to_owned() } else { enumerate(&faults, NAMED_MAX) }
 }
 
-fn written(section: &Section, prefix: &str, is_deep: bool) -> Markup {
+fn written(section: &Section, prefix: &str, is_deep: bool) -> Html {
     let anchor = format!("{prefix}{}", section.anchor);
     html! {
         section aria-labelledby={ (anchor) } {
@@ -138,14 +138,14 @@ fn written(section: &Section, prefix: &str, is_deep: bool) -> Markup {
     }
 }
 
-fn links(sections: &[Section], prefix: &str) -> Markup {
+fn links(sections: &[Section], prefix: &str) -> Html {
     html! { @for section in sections { li { a href={ "#" (prefix) (section.anchor) } { (section.title) } } } }
 }
 
 /// Lets the page run its own script and no other, and load nothing.
-fn policy() -> Markup {
+fn policy() -> Html {
     let hash = BASE64_STANDARD.encode(Sha256::digest(SCRIPT));
-    PreEscaped(format!(
+    Html::from_already_escaped(format!(
         "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; \
          script-src 'sha256-{hash}'; base-uri 'none'; form-action 'none'\"/>"
     ))

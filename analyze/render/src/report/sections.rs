@@ -10,13 +10,13 @@ mod setup;
 mod summary;
 
 use analyze_read::Result;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::writer::Writer;
 use super::{Part, Section};
 
 /// Renders a topic; `None` if it has nothing to say about these runs.
-type Render = fn(&Part, &Writer<'_>) -> Result<Option<Markup>>;
+type Render = fn(&Part, &Writer<'_>) -> Result<Option<Html>>;
 
 /// A piece of a section.
 enum Topic {
@@ -85,7 +85,7 @@ pub(super) fn render(part: &Part, writer: &Writer<'_>) -> Result<Vec<Section>> {
 }
 
 impl Topic {
-    fn render(&self, part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+    fn render(&self, part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
         let prefix = &writer.anchors.prefix;
         Ok(match *self {
             Self::Lead(render) => render(part, writer)?,
@@ -105,6 +105,6 @@ impl Topic {
 }
 
 /// The anchor is on the content, so that browsers unfold it when they follow a link.
-fn folded(anchor: &str, title: &str, content: &Markup) -> Markup {
+fn folded(anchor: &str, title: &str, content: &Html) -> Html {
     html! { details .topic { summary { (title) } div id=(anchor) { (content) } } }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use analyze_tables::layout::TextTable;
 use findings::design::ExperimentName;
 use findings::text::summary;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::anchors::Anchors;
 use super::exports::Export;
@@ -70,18 +70,18 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns a numbered figure that shows a kind of plot for the whole part.
-    pub(super) fn plot(&self, kind: &str, svg: String, caption: &str) -> Markup {
+    pub(super) fn plot(&self, kind: &str, svg: String, caption: &str) -> Html {
         let command = commands::for_selection(&format!("plot --kind {kind}"), &self.part.selection);
         self.figure(&CaptionedSvg { svg, caption: caption.to_owned(), command })
     }
 
     /// Returns a numbered figure.
-    pub(super) fn figure(&self, drawn: &CaptionedSvg) -> Markup {
+    pub(super) fn figure(&self, drawn: &CaptionedSvg) -> Html {
         let number = next(&self.counters.figures);
         html! {
             figure id={ "figure-" (number) } {
                 div .scroll tabindex="0" role="group" aria-label={ "Figure " (number) ", scrolls sideways" } {
-                    (PreEscaped(embed(&drawn.svg, &format!("f{number}-"))))
+                    (Html::from_already_escaped(embed(&drawn.svg, &format!("f{number}-"))))
                 }
                 figcaption { (caption(drawn, number)) }
             }
@@ -89,12 +89,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns a numbered figure that was drawn twice, for wide and for narrow screens.
-    pub(super) fn responsive_figure(&self, versions: &[CaptionedSvg; 2]) -> Markup {
+    pub(super) fn responsive_figure(&self, versions: &[CaptionedSvg; 2]) -> Html {
         let number = next(&self.counters.figures);
         html! {
             figure id={ "figure-" (number) } {
                 @for (drawn, class) in versions.iter().zip(["wide", "narrow"]) {
-                    div class=(class) { (PreEscaped(embed(&drawn.svg, &format!("f{number}-{class}-")))) }
+                    div class=(class) { (Html::from_already_escaped(embed(&drawn.svg, &format!("f{number}-{class}-")))) }
                 }
                 figcaption {
                     @for (drawn, class) in versions.iter().zip(["wide", "narrow"]) {
@@ -106,12 +106,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns a numbered table, whose headings link to the experiments and runs that they name.
-    pub(super) fn table(&self, table: &TextTable, caption: &str, export: Export) -> Markup {
+    pub(super) fn table(&self, table: &TextTable, caption: &str, export: Export) -> Html {
         self.write_table(table, caption, export, &|heading, _| self.anchors.find(heading))
     }
 
     /// Returns the table of a section of the summary, whose rows link to their experiments.
-    pub(super) fn table_of_summary(&self, section: &summary::Section) -> Markup {
+    pub(super) fn table_of_summary(&self, section: &summary::Section) -> Html {
         let export = if section.rows.is_empty() { Export::Overview } else { Export::Variants };
         let caption = format!("{}.", self.part.names.apply(&section.title));
         let find_anchor = |heading: &str, row: Option<usize>| match row.and_then(|row| section.experiments.get(row)) {
@@ -141,7 +141,7 @@ impl<'a> Writer<'a> {
         caption: &str,
         export: Export,
         find_anchor: &dyn Fn(&str, Option<usize>) -> Option<String>,
-    ) -> Markup {
+    ) -> Html {
         let number = next(&self.counters.tables);
         self.exports.borrow_mut().insert(export);
         let caption = html! {
@@ -164,7 +164,7 @@ impl<'a> Writer<'a> {
     }
 }
 
-fn caption(drawn: &CaptionedSvg, number: usize) -> Markup {
+fn caption(drawn: &CaptionedSvg, number: usize) -> Html {
     html! {
         b { "Figure " (number) ". " } (drawn.caption) " "
         // The script reveals it.

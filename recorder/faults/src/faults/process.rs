@@ -15,6 +15,7 @@ mod tests;
 mod watch;
 
 use itertools::Itertools;
+use nix::unistd::{SysconfVar, sysconf};
 use recorder_system::clock::monotonic_ns;
 use recorder_system::error::{Error, Result, all_done};
 use run_folder::spec::Effect;
@@ -117,8 +118,8 @@ fn used_percent(used_ns: u64, elapsed_ns: u64) -> Option<f64> {
 
 /// Returns the number of this machine's CPUs.
 fn online_cpus() -> usize {
-    // SAFETY: takes and gives plain integers.
-    usize::try_from(unsafe { libc::sysconf(libc::_SC_NPROCESSORS_ONLN) }).unwrap_or(1).max(1)
+    let online = sysconf(SysconfVar::_NPROCESSORS_ONLN).ok().flatten();
+    online.and_then(|count| usize::try_from(count).ok()).unwrap_or(1).max(1)
 }
 
 /// The same fault on several members.

@@ -4,7 +4,7 @@ use analyze_measure::model::Pooling;
 use analyze_read::Result;
 use analyze_tables::effects::app;
 use analyze_tables::text;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::plots;
 use crate::plots::PlottedRun;
@@ -13,7 +13,7 @@ use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, commands};
 
-pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let rows = app::by_repeats(&part.analysis, Pooling::Repeats);
     if rows.is_empty() {
         return Ok(None);

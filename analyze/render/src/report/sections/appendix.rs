@@ -1,6 +1,6 @@
 //! The sections about the whole page: omitted runs, methods, glossary, and how to reproduce it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::folded;
 use crate::report::{Report, Section, commands, glossary, methods};
@@ -31,7 +31,7 @@ pub(in crate::report) fn method(report: &Report) -> Section {
     Section { anchor: "methods", title: "Method", content }
 }
 
-fn reproduction(report: &Report) -> Markup {
+fn reproduction(report: &Report) -> Html {
     let repeats: Vec<_> = report.parts.iter().filter_map(|part| part.plan.as_ref()?.command_to_repeat()).collect();
     html! {
         p {

@@ -1,7 +1,7 @@
 //! The section with the CSV files that the tables link to. Each is in the page only once.
 
 use analyze_read::Result;
-use maud::{Markup, html};
+use maud::{Html, html};
 use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 
 use crate::report::writer::Writer;
@@ -10,7 +10,7 @@ use crate::report::{Part, commands};
 /// Escaping only these keeps a file a quarter smaller than in Base64.
 const ESCAPED: &AsciiSet = &CONTROLS.add(b'%').add(b'#').add(b'?').add(b'"').add(b'&').add(b'<').add(b'>');
 
-pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     Ok(Some(html! {
         p {
             "These files have the numbers behind the tables, unrounded and with more columns. "

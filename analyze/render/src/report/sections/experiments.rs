@@ -9,7 +9,7 @@ use analyze_tables::effects::repeats::Repeats;
 use analyze_tables::layout::{TextTable, or_missing};
 use findings::text::numbers;
 use findings::{Quantity, largest_harm};
-use maud::{Markup, html};
+use maud::{Html, html};
 use polars::prelude::DataFrame;
 use run_folder::phases::Phase;
 
@@ -25,7 +25,7 @@ use crate::report::{Part, commands, has_timestamps};
 /// A plot fits a phone. Wider screens enlarge it.
 const PLOT_WIDTH: f64 = 350.0;
 
-pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let experiments = part.analysis.repeats(Pooling::Experiment);
     let figure = part.figure().embedded(PLOT_WIDTH);
     let opening = writer.opening_timelines.get().and_then(|experiments| plots::shared(experiments.iter()));
@@ -41,11 +41,11 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
 }
 
 /// Returns the findings of a verdict, one per line.
-pub(super) fn list_findings(verdict: &Verdict) -> Markup {
+pub(super) fn list_findings(verdict: &Verdict) -> Html {
     html! { dl .facts { @for (title, text) in &verdict.lines { div { dt { (title) } dd { (text) } } } } }
 }
 
-fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[CaptionedSvg]) -> Markup {
+fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[CaptionedSvg]) -> Html {
     // Repeats with a leader change have a verdict of their own.
     let verdicts: Vec<_> =
         part.tables.verdicts.iter().filter(|verdict| verdict.repeats.experiment == runs[0].experiment).collect();
@@ -84,7 +84,7 @@ fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[
     }
 }
 
-fn row(part: &Part, verdict: &Verdict) -> Markup {
+fn row(part: &Part, verdict: &Verdict) -> Html {
     let Repeats { experiment, runs, leader_changes, run_names, .. } = &verdict.repeats;
     let own_runs = part.runs().filter(|run| run_names.contains(&run.listed.run));
     let disturbed = own_runs.filter(|run| run.listed.manifest.disturbed_by().is_some()).count();
@@ -163,7 +163,7 @@ fn confirmation(run: &RunAnalysis) -> Option<bool> {
 }
 
 /// Says in how many runs the faults were confirmed, and shows the evidence of the most doubtful one.
-fn evidence(runs: &[&RunAnalysis]) -> Markup {
+fn evidence(runs: &[&RunAnalysis]) -> Html {
     let mut counts = Vec::new();
     let mut example = runs[0];
     for (state, words) in [(Some(true), "confirmed"), (None, "unknown"), (Some(false), "not confirmed")] {

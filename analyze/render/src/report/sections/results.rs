@@ -12,7 +12,7 @@ use analyze_tables::effects::recovery;
 use analyze_tables::effects::severity::{USUAL, crossings};
 use analyze_tables::layout::TextTable;
 use analyze_tables::text;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::plots;
 use crate::plots::PANELS_MAX;
@@ -30,7 +30,7 @@ fn is_benchmark(part: &Part) -> bool {
     !has_faults(part) && part.runs().any(|run| run.is_benchmark())
 }
 
-pub(super) fn timelines(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn timelines(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let opening = writer.opening_timelines.get();
     if opening.is_some_and(|experiments| plots::shared(experiments.iter()).is_none())
         || !summary::has_several_experiments(&part.analysis)
@@ -51,14 +51,14 @@ pub(super) fn timelines(part: &Part, writer: &Writer<'_>) -> Result<Option<Marku
     Ok(Some(writer.figure(&drawn)))
 }
 
-pub(super) fn overview(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn overview(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let overviews = findings::text::overview::tables(&overview::ranked(&part.analysis, &part.tables.verdicts));
     Ok(has_faults(part).then(|| {
         html! { @for table in &overviews { (writer.table(&table.to_text(), &format!("{}.", table.caption), Export::Overview)) } }
     }))
 }
 
-pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     if is_benchmark(part) {
         return Ok(None);
     }
@@ -86,7 +86,7 @@ pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     }))
 }
 
-pub(super) fn severity(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn severity(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let tables = &part.tables;
     // With one strength of each fault, this would repeat the effects.
     if tables
@@ -114,7 +114,7 @@ pub(super) fn severity(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
     }))
 }
 
-pub(super) fn detection(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn detection(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     if !part.detail.has_all_runs {
         return Ok(has_faults(part).then(|| omitted(part, "detection")));
     }
@@ -131,7 +131,7 @@ pub(super) fn detection(part: &Part, writer: &Writer<'_>) -> Result<Option<Marku
     }))
 }
 
-pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     if !has_faults(part) {
         return Ok(None);
     }
@@ -149,7 +149,7 @@ pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
     }))
 }
 
-fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Markup> {
+fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Html> {
     let rule = Rule::default();
     let rows = recovery::rows(&part.analysis, Pooling::Run);
     Ok(html! {
@@ -162,7 +162,7 @@ fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Markup> {
 }
 
 /// Stands for a table with a row for each of too many runs.
-fn omitted(part: &Part, command: &str) -> Markup {
+fn omitted(part: &Part, command: &str) -> Html {
     html! {
         p {
             "With over " (RUNS_MAX) " runs, the report omits this. To see it, run "
@@ -171,7 +171,7 @@ fn omitted(part: &Part, command: &str) -> Markup {
     }
 }
 
-pub(super) fn causes(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn causes(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     if !part.detail.has_all_runs {
         return Ok(has_faults(part).then(|| omitted(part, "causes")));
     }
@@ -192,7 +192,7 @@ pub(super) fn causes(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>>
     }))
 }
 
-pub(super) fn checks(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn checks(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let checks: Vec<CheckRow> =
         part.runs().flat_map(|run| check::rows(run.name(), &run.listed.label, &run.results.checks)).collect();
     let bad: Vec<CheckRow> = checks.iter().filter(|row| row.result == Verdict::Violated).cloned().collect();
@@ -228,7 +228,7 @@ fn by_check(checks: &[CheckRow]) -> TextTable {
     results.fold(text, |text, result| text.count(result.as_str(), |row| Some(count(row.check, result)))).table()
 }
 
-pub(super) fn levels(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn levels(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let by_run = &part.tables.effects_by_run;
     if part.tables.effects.is_empty() || is_benchmark(part) {
         return Ok(None);

@@ -10,7 +10,7 @@ use analyze_read::numbers::{counted, grouped};
 use analyze_read::{Result, load};
 use analyze_tables::text;
 use analyze_tables::text::workload;
-use maud::{Markup, html};
+use maud::{Html, html};
 use run_folder::spec::Shape;
 use run_folder::{FaultEvent, Manifest};
 
@@ -24,7 +24,7 @@ use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, anchors, commands};
 
-pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)), &[]);
     let detailed: Vec<_> = part.detailed_runs().collect();
     let figure = part.figure();
@@ -79,7 +79,7 @@ fn draw(part: &Part, run: &RunAnalysis, figure: &Figure) -> Result<Vec<Captioned
 }
 
 /// A run, folded.
-fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[CaptionedSvg]) -> Result<Markup> {
+fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[CaptionedSvg]) -> Result<Html> {
     let name = &run.listed.run;
     let rows: Vec<_> = run.summary_rows().cloned().collect();
     let table = text::summary::table(&SummaryRow::frame(&rows)?, false, Percentiles::default())?.bare();
@@ -109,7 +109,7 @@ fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[Caption
 }
 
 /// The evidence of a run, without its numbers.
-fn evidence(run: &RunAnalysis) -> Markup {
+fn evidence(run: &RunAnalysis) -> Html {
     let manifest = &run.listed.manifest;
     html! {
         @if !manifest.warnings.is_empty() {
@@ -164,7 +164,7 @@ fn measured(run: &RunAnalysis) -> String {
     }
 }
 
-fn fact(name: &str, value: &str) -> Markup {
+fn fact(name: &str, value: &str) -> Html {
     html! { div { dt { (name) } dd { (value) } } }
 }
 
@@ -194,7 +194,7 @@ fn leaders(run: &RunAnalysis) -> String {
 }
 
 /// A fault: asked against achieved, with everything that shows it.
-fn fault_row(fault: &FaultEvent, manifest: &Manifest) -> Markup {
+fn fault_row(fault: &FaultEvent, manifest: &Manifest) -> Html {
     let member = |index: i8| usize::try_from(index).map_or("?", |index| manifest.member_name(index)).to_owned();
     html! {
         div .fault {

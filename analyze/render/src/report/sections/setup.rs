@@ -9,14 +9,14 @@ use analyze_read::numbers::{counted, grouped};
 use analyze_tables::text::workload;
 use chrono::{DateTime, SecondsFormat};
 use findings::text::{fault, interference};
-use maud::{Markup, html};
+use maud::{Html, html};
 use run_folder::spec::{Backend, FaultSpec, KeyDistribution, Loopback, WorkloadSpec};
 use run_folder::{Manifest, SweepManifest, shared_folder};
 
 use crate::report::Part;
 use crate::report::writer::Writer;
 
-pub(super) fn section(part: &Part, _: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, _: &Writer<'_>) -> Result<Option<Html>> {
     Ok(Some(html! {
         dl .facts {
             @if let Some(plan) = &part.plan { (sweep(part, plan)) }
@@ -38,7 +38,7 @@ pub(super) fn section(part: &Part, _: &Writer<'_>) -> Result<Option<Markup>> {
     }))
 }
 
-fn fact(name: &str, values: &[String]) -> Markup {
+fn fact(name: &str, values: &[String]) -> Html {
     html! { @if !values.is_empty() { div {
         dt { (name) }
         @for value in values { dd { (value) } }
@@ -66,7 +66,7 @@ fn recorder(run: &RunAnalysis) -> String {
     }
 }
 
-fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
+fn sweep(part: &Part, plan: &SweepManifest) -> Html {
     let finished = match plan.parts {
         // The manifest of a sweep in parts does not know.
         Some(_) => part.runs().count(),
@@ -97,14 +97,14 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
     fact("Sweep", &words)
 }
 
-fn recorded(part: &Part) -> Markup {
+fn recorded(part: &Part) -> Html {
     let started = part.runs().map(|run| run.listed.manifest.clock.origin_unix_ns).filter(|&ns| ns > 0).min();
     let ended = part.runs().map(|run| run.listed.manifest.clock.ended_unix_ns).max().unwrap_or(0);
     let times = started.map(|started| format!("{} to {}", time(started), time(ended)));
     fact("Recorded", &times.into_iter().collect::<Vec<_>>())
 }
 
-fn cluster(part: &Part) -> Markup {
+fn cluster(part: &Part) -> Html {
     let words = |run: &RunAnalysis| {
         let cluster = &run.listed.manifest.cluster;
         let members: Vec<&str> = cluster.members.iter().map(|member| member.name.as_str()).collect();
@@ -159,7 +159,7 @@ fn machine(run: &RunAnalysis) -> String {
 }
 
 /// How quiet the machine was, and how well the recorder kept up.
-fn conditions(part: &Part) -> Markup {
+fn conditions(part: &Part) -> Html {
     let known = || part.runs().map(|run| &run.listed.manifest).filter(|manifest| manifest.knows("host"));
     let hosts = || known().map(|manifest| &manifest.host);
     let generators = || part.runs().filter_map(|run| run.listed.manifest.generator.as_ref());

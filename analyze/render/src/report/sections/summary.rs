@@ -9,13 +9,13 @@ use analyze_read::numbers::{counted, grouped};
 use analyze_read::{Result, Topic};
 use analyze_tables::conclusions::summary;
 use findings::text::summary::Summary;
-use maud::{Markup, html};
+use maud::{Html, html};
 use run_folder::manifest::Role;
 
 use crate::report::Part;
 use crate::report::writer::Writer;
 
-pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Html>> {
     let verdicts = part.tables.ranked_verdicts();
     let (Some(first), Some((_, summary))) = (verdicts.first(), part.tables.summaries.first()) else {
         return Ok(None);
@@ -48,7 +48,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
 }
 
 /// Says in one line whether runs are missing, and what may have distorted the others. The answer needs the first screen.
-fn summarize_warnings(part: &Part, has_sentences: bool) -> Markup {
+fn summarize_warnings(part: &Part, has_sentences: bool) -> Html {
     // The sentences of the summary count the missing runs themselves.
     let is_stated = has_sentences && part.analysis.missing().iter().any(|run| run.is_selected);
     let about_runs = warnings::about_runs(part.analysis.listed());
@@ -60,7 +60,7 @@ fn summarize_warnings(part: &Part, has_sentences: bool) -> Markup {
     }
 }
 
-fn sentences(summary: &Summary) -> Markup {
+fn sentences(summary: &Summary) -> Html {
     html! {
         @for doubt in &summary.doubts { p .lead { (doubt) } }
         @for section in summary.sections.iter().filter(|section| !section.sentences.is_empty()) {
@@ -70,7 +70,7 @@ fn sentences(summary: &Summary) -> Markup {
 }
 
 /// How much was recorded.
-fn amount(part: &Part) -> Markup {
+fn amount(part: &Part) -> Html {
     let count = |role: Role| part.runs().filter(|run| run.factors.role == role).count();
     let benchmarks = part.runs().filter(|run| run.is_benchmark()).count();
     let roles = [

@@ -12,9 +12,7 @@
 //! band has the variance of the weighted mean of both and the degrees of freedom of F. E. Satterthwaite ("An
 //! approximate distribution of estimates of variance components", Biometrics Bulletin 2(6), 1946). Where there is one
 //! run at a value, its within-run interval is used, assuming a normal distribution. No random numbers are involved.
-//! (The alternative, 2000 curves with each mean drawn from Student's t, was too wide: over simulated sweeps with three
-//! runs per value its intervals contained the true value in up to 100 % of cases, while those from inverted tests are
-//! close to 95 %.)
+//! Simulated sweeps with three runs per value show that these intervals contain the true value in about 95 % of cases.
 
 use analyze_measure::model::Analysis;
 use analyze_measure::table_row::{named_enum, table_row};

@@ -59,10 +59,7 @@ pub(crate) fn install() -> io::Result<OwnedFd> {
     let mut instructions = program(audit_arch);
     let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
     // The kernel requires this before it accepts filters from unprivileged processes.
-    // SAFETY: prctl takes plain integers here.
-    if unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
+    nix::sys::prctl::set_no_new_privs()?;
     // Without SPEC_ALLOW, kernels before 5.16 add CPU mitigations that the members of a baseline do not pay for.
     let listening = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
     // Keeps signals, of which Go's runtime sends many, from restarting a call that the supervisor has received. Kernels

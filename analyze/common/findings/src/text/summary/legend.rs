@@ -59,8 +59,10 @@ pub(super) fn describe(all: &[Series<'_>], variants: &[VariantTable<'_>], sectio
     let mut sentences = describe_marks(variants);
     let headings = HEADINGS.iter().filter(|(heading, _)| has_heading(heading));
     if all.iter().any(|series| series.steps.len() > 1) {
-        let references = [NO_STRENGTH, NO_FAULT].into_iter().filter(|name| has_heading(name));
-        sentences.extend(references.map(|name| format!("the values of \"{name}\" are pooled over all runs")));
+        let references: Vec<_> = [NO_STRENGTH, NO_FAULT].into_iter().filter(|name| has_heading(name)).collect();
+        if !references.is_empty() {
+            sentences.push(format!("the values of \"{}\" are pooled over all runs", references.join("\" and \"")));
+        }
     }
     sentences.extend(headings.map(|(heading, meaning)| format!("{heading}: {meaning}")));
     sentences.extend(describe_quantities(variants));
