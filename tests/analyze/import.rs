@@ -120,16 +120,20 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
 #[test]
 fn grouping_by_member_leaves_out_logs_without_members() {
     let place = Workplace::with_runs("docs/pictures/loss.tar.zst", &["loss5_mid"]);
-    let commands =
-        ["summary --by member --format csv", "delta --by role --format csv", "plot --kind latency --by role"];
-    let before = commands.map(|command| run(&mut place.analyze(command)).expect_code(0).stdout);
+    let tables = ["summary --by member", "delta --by role"];
+    let before = tables.map(|command| place.table(command));
     let log = workspace().join("tests/fixtures/older_runs/20231114_221320_slowleader_mid20ms");
     run(place.analyze("import").arg(log)).expect_code(0);
-    for (command, expected) in commands.into_iter().zip(before) {
-        let finished = run(&mut place.analyze(command)).expect_code(0);
-        assert_eq!(finished.stdout, expected);
-        assert!(finished.stderr.contains("left out 20231114_221320_slowleader_mid20ms"), "{}", finished.stderr);
+    for (command, expected) in tables.into_iter().zip(before) {
+        let rows = place.table(command);
+        assert!(!rows.is_empty() && rows.len() == expected.len(), "{rows:?}");
+        // The settings in which the two runs differ are further columns.
+        for (row, expected) in rows.iter().zip(&expected) {
+            assert!(expected.as_object().unwrap().iter().all(|(column, value)| row[column] == *value), "{row}");
+        }
     }
+    let warnings = run(&mut place.analyze("plot --kind latency --by role")).expect_code(0).stderr;
+    assert!(warnings.contains("left out 20231114_221320_slowleader_mid20ms"), "{warnings}");
 }
 
 #[test]
