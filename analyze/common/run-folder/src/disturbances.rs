@@ -110,7 +110,7 @@ impl Disturbances {
         }
     }
 
-    /// Judges the rows.
+    /// Judges the rows. The result is empty if faults went unconfirmed, and no term counts.
     pub fn judge(mut self) -> Resilience {
         self.terms.sort_unstable();
         let mut highest = None;
@@ -124,6 +124,7 @@ impl Disturbances {
         let mut resilience = Resilience::default();
         let mut term = Term::default();
         let mut is_leader_dead = false;
+        let has_unconfirmed = self.events.iter().any(|(_, event)| *event == Event::Unconfirmed);
         for (_, event) in self.events {
             match event {
                 // The election that a death requires.
@@ -143,6 +144,9 @@ impl Disturbances {
             }
         }
         resilience.add(term);
+        if has_unconfirmed && resilience.disturbed == 0 {
+            return Resilience::default();
+        }
         let wait_ns = |(died_ns, first_ns): (i64, Option<i64>)| first_ns.map(|first_ns| first_ns - died_ns);
         resilience.failovers_ns = self.deaths.into_iter().map(wait_ns).collect();
         resilience
@@ -192,6 +196,7 @@ mod tests {
         let rounds = [unconfirmed, fault(1, "kill", 5, 7), fault(2, "pause", 9, 10)];
         assert_eq!(judged(&rounds, &[(1, 2), (6, 3)]), (1, 0));
         assert_eq!(judged(&rounds, &[(1, 2), (3, 3), (6, 4)]), (2, 1));
+        assert_eq!(Disturbances::new(&rounds[..2]).judge(), Resilience::default(), "not even its failover counts");
     }
 
     #[test]

@@ -62,7 +62,7 @@ pub struct TimeoutsOfRun {
 }
 
 impl TimeoutsOfRun {
-    /// Judges a run; `None` if nothing disturbed it, or its terms were not sampled.
+    /// Judges a run; `None` if no confirmed fault disturbed it, or its terms were not sampled.
     /// The frames have [`COLUMNS_NEEDED`] and [`SAMPLES_NEEDED`].
     pub fn of(run: &Listed, operations: &DataFrame, samples: &DataFrame) -> PolarsResult<Option<Self>> {
         let mut disturbances = Disturbances::new(&run.faults);
@@ -74,6 +74,10 @@ impl TimeoutsOfRun {
         }
         for write in super::operations(operations)?.filter(|operation| operation.is_ok() && is_write(operation.kind)) {
             disturbances.add_write(write.start_ns.unwrap_or(write.intended_ns), write.end_ns);
+        }
+        let resilience = disturbances.judge();
+        if resilience == Resilience::default() {
+            return Ok(None);
         }
         let manifest = &run.manifest;
         let mut condition = Condition::clone(&Factors::new(manifest, &run.faults).condition);
@@ -87,7 +91,7 @@ impl TimeoutsOfRun {
             // Without the flags, a member has etcd's defaults.
             election_ms: flag(manifest, "--election-timeout=").unwrap_or(1000),
             heartbeat_ms: flag(manifest, "--heartbeat-interval=").unwrap_or(100),
-            resilience: disturbances.judge(),
+            resilience,
         }))
     }
 
