@@ -42,16 +42,15 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
 fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
     let place = Workplace::new();
     let mut record = place.recorder(
-        "run two --fault delay --value 200ms --target leader --at 2 --for 1.5 --duration 7 --rate 100 --warm-up 0",
+        "run two --fault delay --value 200ms --target leader --at 2 --for 1.5 --duration 7 --rate 20 --warm-up 0",
     );
     let recorded = run(record.args(["--also", "delay 200ms target=leader at=4.5s for=1.5s"])).expect_code(0);
     let printed = recorded.stdout + &recorded.stderr;
-    let headline = printed.lines().find(|line| line.starts_with("With 200 ms of delay on the leader")).expect(&printed);
-    assert!(
-        headline.contains(" instead of ") && headline.to_lowercase().contains("clients fared worst "),
-        "{headline}"
-    );
     let verdict = &place.table("verdict")[0];
+    // On a busy machine, both begin by saying that the cluster was slow without the fault too.
+    let headline = verdict["headline"].as_str().unwrap();
+    assert!(headline.to_lowercase().contains("clients fared worst "), "{headline}");
+    assert!(printed.contains(headline), "{headline}\n{printed}");
     let median = printed.lines().find_map(|line| line.trim().strip_prefix("median ")).expect(&printed).trim();
     assert!(verdict["sentence"].as_str().is_some_and(|sentence| sentence.contains(median)), "{median}: {verdict}");
 }

@@ -46,7 +46,9 @@ fn slow_disk_without_fsync_calls_is_a_result() {
 #[test]
 fn baselines_of_a_plan_have_its_conditions() {
     let place = Workplace::new();
+    // Concurrent tests can make every fsync take longer than the round trip.
     let plan = "baselines = 1\n[run]\nduration = 1\nwarm-up = 0.2\nrate = 50\nattach = \"leader\"\n\
+                etcd-flag = \"unsafe-no-fsync\"\n\
                 [[experiment]]\nlabel = \"null{rtt}\"\nfault = \"null\"\nrtt = [\"10ms\", \"40ms\"]\n";
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
     run(&mut place.recorder("sweep plan.toml")).expect_code(0);

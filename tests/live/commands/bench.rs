@@ -175,7 +175,8 @@ fn recorded_benchmarks_pass_all_checks_although_they_share_a_cluster() {
 #[test]
 fn people_read_a_table_with_typical_ranges() {
     let home = Home::new();
-    let finished = home.recorder("bench --operations 100 --concurrency 16 --rate 50").expect_code(0);
+    // Late responses to a warm-up would count as throughput.
+    let finished = home.recorder("bench --operations 100 --concurrency 16 --rate 50 --warm-up 0").expect_code(0);
     let table = &finished.stdout;
     for part in [
         "3 members (etcd ",

@@ -5,8 +5,9 @@ use end_to_end::{Workplace, run};
 use run_folder::SweepManifest;
 
 /// Short runs that are compared with themselves before the fault, and with baselines. The fault does nothing, so that a
-/// busy machine cannot keep it from being confirmed. In shorter runs, one stall decides the throughput of a phase.
-const PLAN: &str = "baselines = 1\n[run]\nduration = \"1.5s\"\nwarm-up = \"0.1s\"\nrate = 80\nattach = \"leader\"\n\
+/// busy machine cannot keep it from being confirmed. The round trip outweighs such a machine's noise in the median.
+const PLAN: &str = "baselines = 1\n[run]\nduration = \"1.5s\"\nwarm-up = \"0.1s\"\nrate = 40\nattach = \"leader\"\n\
+                    rtt = \"100ms\"\netcd-flag = \"unsafe-no-fsync\"\n\
                     [[experiment]]\nlabel = \"null_{window}\"\nfault = \"null\"\nwindow = [\"mid\", \"full\"]\n";
 
 /// The upper end of the interval above the ratio of an experiment, in percent, as `analyze delta` has it. Where the
@@ -59,12 +60,12 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
     let made: Vec<_> = recorded.runs.iter().map(|run| run.spec.label.to_string()).collect();
     assert_eq!(planned.take(18).collect::<Vec<_>>(), made, "the runs of --repeat 6 in their order");
 
-    // An open loop keeps its rate, so that this is known already.
-    let reached = sweep("--resume --until throughput±100%").expect_code(0);
-    for part in [": 0 of 18 runs", "after 6 repeats", "throughput has reached", "±100%"] {
+    // This is known already.
+    let reached = sweep("--resume --until p50±100%").expect_code(0);
+    for part in [": 0 of 18 runs", "after 6 repeats", "p50 has reached", "±100%"] {
         assert!(reached.stderr.contains(part), "no {part:?} in {}", reached.stderr);
     }
-    let next = sweep("--dry-run --until throughput+-100%").expect_code(0);
+    let next = sweep("--dry-run --until p50+-100%").expect_code(0);
     let foretold = "needs 5 total repeats";
     assert!(next.stdout.contains("\n15 runs ") && next.stdout.contains(foretold), "{}", next.stdout);
 }

@@ -5,9 +5,10 @@ use std::process::Command;
 
 use end_to_end::invariants::assert_nothing_left;
 use end_to_end::processes::{CpuTime, cpu_percent, mentioning};
-use end_to_end::recorded::Recorded;
+use end_to_end::recorded::{Recorded, window_s};
 use end_to_end::{Workplace, run, skip};
 use run_folder::Status;
+use run_folder::operation::Outcome;
 use run_folder::sample::metric;
 
 /// How the recorder is called.
@@ -90,6 +91,11 @@ fn ends_s(run: &Recorded, kind: &str, from_s: f64, to_s: f64) -> Vec<f64> {
     ends
 }
 
+/// Returns the measured start and end of the run's fault with this number.
+fn window_of(run: &Recorded, number: i64) -> (f64, f64) {
+    window_s(run.faults.iter().find(|fault| fault.number == Some(number)).expect("the fault has a row"))
+}
+
 /// Value of a metric at a member at a time: of the last sample before.
 fn value_at(run: &Recorded, name: &str, member: i8, at_s: f64) -> f64 {
     let samples = run.samples(name, member);
@@ -168,20 +174,26 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
         ],
     );
     assert_all_confirmed(&run);
-    for at_s in [2.0, 7.0] {
-        assert_eq!(ends_s(&run, "put", at_s + 0.1, at_s + 2.0), [0.0; 0], "no answer came");
-        assert!(ends_s(&run, "put", at_s + 3.0, at_s + 4.9).len() > 20, "answers come again");
+    let [egress, ingress, link] = [0, 1, 2].map(|number| window_of(&run, number));
+    // Requests that arrived before the second cut are still answered, within their deadline of 1 s.
+    let mut earlier = run.rows();
+    earlier.retain(|row| row.outcome == Outcome::Ok && (row.start_ns.unwrap() as f64 / 1e9) < ingress.0);
+    let drained_s = earlier.iter().map(|row| row.end_ns as f64 / 1e9).fold(ingress.0, f64::max);
+    for (from_s, to_s) in [(egress.0, 4.0), (drained_s, 9.0)] {
+        assert_eq!(ends_s(&run, "put", from_s + 0.1, to_s), [0.0; 0], "no answer came");
+        assert!(ends_s(&run, "put", to_s + 1.0, to_s + 2.9).len() > 20, "answers come again");
     }
     let written =
         |from_s, to_s| value_at(&run, metric::REVISION, 0, to_s) - value_at(&run, metric::REVISION, 0, from_s);
     // Without acknowledgements, TCP sends only its congestion window: about ten requests with CUBIC.
     let unanswered = value_at(&run, metric::REVISION, 0, 3.9) - 1.0 - ends_s(&run, "put", 0.0, 3.9).len() as f64;
     assert!(unanswered >= 3.0, "{unanswered} requests arrived though no answer did");
-    assert_eq!(written(7.3, 9.0), 0.0, "no request arrived");
+    assert_eq!(written(drained_s + 0.3, 9.0), 0.0, "no request arrived");
     let connects = |member, from: &str| {
         let mut samples = run.samples(metric::PROBE_CONNECT_US, member);
         samples.retain(|sample| sample.label.as_deref() == Some(&format!("from={from}")));
-        let in_window = |sample: &&run_folder::sample::Sample| (13.1..14.9).contains(&(sample.time_ns as f64 / 1e9));
+        let in_window =
+            |sample: &&run_folder::sample::Sample| (link.0 + 0.1..14.9).contains(&(sample.time_ns as f64 / 1e9));
         samples.iter().filter(in_window).filter(|sample| sample.value < 900_000.0).count()
     };
     assert_eq!(connects(1, "etcd2"), 0, "the link is cut");
@@ -194,12 +206,14 @@ fn assert_stood_still_and_died(run: &Recorded) {
     let ends = ends_s(run, "put", 1.9, 5.5);
     let gaps = ends.windows(2).filter(|pair| pair[1] - pair[0] > 0.35).count();
     assert!((2..=4).contains(&gaps), "stopped three times for 500 ms, but {gaps} gaps");
-    assert_eq!(ends_s(run, "put", 7.1, 8.95), [0.0; 0], "it stands still");
+    assert_eq!(ends_s(run, "put", window_of(run, 1).0 + 0.1, 8.95), [0.0; 0], "it stands still");
     assert!(ends_s(run, "put", 9.3, 11.0).len() > 20, "it goes on");
-    assert_eq!(ends_s(run, "put", 11.1, 12.95), [0.0; 0], "it is dead");
+    assert_eq!(ends_s(run, "put", window_of(run, 2).0 + 0.1, 12.95), [0.0; 0], "it is dead");
     assert!(ends_s(run, "put", 14.0, 17.0).len() > 20, "it serves again");
-    let cpu = |at_s| value_at(run, "process_cpu_seconds_total", 1, at_s);
-    assert!(cpu(10.9) > cpu(15.0), "another process has used {} s after {} s", cpu(15.0), cpu(10.9));
+    let mut fsyncs = run.samples("etcd_disk_wal_fsync_duration_seconds_bucket", 1);
+    fsyncs.retain(|sample| sample.label.as_deref() == Some("le=+Inf"));
+    let resets = fsyncs.windows(2).filter(|pair| pair[1].value < pair[0].value).count();
+    assert_eq!(resets, 1, "a new process counts its fsyncs from 0: {fsyncs:?}");
     let index = |member| value_at(run, metric::RAFT_APPLIED_INDEX, member, 17.0);
     assert!((index(1) - index(0)).abs() < 0.2 * index(0), "{} of {} applied: it has not caught up", index(1), index(0));
     let killed = run.faults.iter().find(|fault| fault.kind == "kill").expect("a row of it");
@@ -265,12 +279,12 @@ fn a_slow_disk_shows_in_etcds_own_histogram() {
 fn a_ramp_rises_and_all_but_the_leader_are_hit() {
     let (_place, run) = record(
         as_caller,
-        "run ramp --warm-up 0 --duration 13 --attach etcd1 --target etcd1 --fault delay --value 200ms --shape ramp:4s --at 2 \
-         --for 4",
+        "run ramp --warm-up 0 --duration 13 --rate 50 --attach etcd1 --target etcd1 --fault delay --value 200ms \
+         --shape ramp:4s --at 2 --for 4",
         &["delay 100ms target=all-but-leader at=9s for=2s"],
     );
     assert_all_confirmed(&run);
-    let (low, high) = (run.median_ms(2.2, 3.2), run.median_ms(4.8, 5.8));
+    let (low, high) = (run.calm_median_ms(2.2, 3.2), run.calm_median_ms(4.8, 5.8));
     assert!(high > 1.7 * low && low > 15.0 && high > 110.0, "{low} ms low on the ramp, {high} ms high on it");
     assert!(run.calm_median_ms(7.0, 8.8) < 0.5 * high, "healed");
     assert_delayed(&run, 9.0, 11.0, 100.0);

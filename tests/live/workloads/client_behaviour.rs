@@ -153,14 +153,15 @@ fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
 #[test]
 fn candidates_of_kubernetes_poll_with_the_jitter_of_client_go() {
     let home = Home::new();
-    let members = Foreign::start(1, "");
-    let load = "--rate 5 --candidates 11 --warm-up 0 --duration 4";
+    // An interval begins when a read ends, so reads must be short next to it, also on a busy disk.
+    let members = Foreign::start(1, "--unsafe-no-fsync");
+    let load = "--rate 5 --candidates 25 --warm-up 0 --duration 8";
     let mut command = home.command(&format!("run poll {load} --endpoints {}", members.typed()));
-    run(command.args(["--lock", "kubernetes renew=200ms"])).expect_code(0);
+    run(command.args(["--lock", "kubernetes renew=1s"])).expect_code(0);
     let script = "exec 3<>/dev/tcp/${0/://}; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
     let metrics = run(Command::new("bash").args(["-c", script, &members.endpoints[0]])).expect_code(0).stdout;
     let counter = metrics.lines().find(|line| line.starts_with("grpc_server_started_total{grpc_method=\"Range\""));
     let reads: u32 = counter.unwrap().rsplit(' ').next().unwrap().parse().unwrap();
-    // Ten candidates wait for 4 s: 130 reads at a mean interval of 320 ms, and 200 without jitter.
+    // 24 candidates wait for 8 s: 130 reads at a mean interval of 1.6 s, and 200 without jitter.
     assert!((80..175).contains(&reads), "{reads} reads");
 }

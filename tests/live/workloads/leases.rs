@@ -48,9 +48,11 @@ fn leases_are_renewed_and_those_that_etcd_ends_are_lost() {
     let renewals = renewals(&recorded);
     assert_eq!(lost(&renewals).len(), 2);
     let renewed = renewals.iter().filter(|row| row.outcome == Outcome::Ok).count();
-    // Every half second, for eight seconds and the warm-up.
     assert_eq!(renewals.len() - renewed, 2, "{renewals:?}");
-    assert!((80..=108).contains(&renewed), "{renewed} renewals");
+    // Half a second after each response, for eight seconds and the warm-up.
+    let in_flight_ns: i64 = renewals.iter().map(|row| row.end_ns - row.intended_ns).sum();
+    let displaced = (in_flight_ns / 500_000_000) as usize;
+    assert!(renewed + displaced >= 80 && renewed <= 108, "{renewed} renewals, and the time of {displaced} in flight");
     let puts =
         home.place.table("summary").into_iter().find(|row| row["kind"] == "put" && row["phase"] == "all").unwrap();
     assert_eq!(puts["count"], 400, "renewals are not among them");

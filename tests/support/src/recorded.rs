@@ -282,6 +282,15 @@ impl Recorded {
     }
 }
 
+/// Returns when a fault was really applied and removed, in seconds. On a busy machine, that is later than planned.
+///
+/// # Panics
+/// When it was not.
+pub fn window_s(fault: &FaultEvent) -> (f64, f64) {
+    let seconds = |ns: Option<i64>| ns.expect("it was in force, and ended") as f64 / 1e9;
+    (seconds(fault.applied_ns), seconds(fault.cleared_ns))
+}
+
 /// The only run folder below `results`.
 ///
 /// # Panics

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use end_to_end::engine::{Kept, all_left, helpers_left, lines_of, ready, recorder, started};
 use end_to_end::processes::{CpuTime, cpu_percent, family, signal, wait_until};
-use end_to_end::recorded::Recorded;
+use end_to_end::recorded::{Recorded, window_s};
 use end_to_end::{Finished, Workplace, run};
 use nix::sys::signal::Signal;
 use run_folder::sample::{metric, sign};
-use run_folder::{FaultEvent, RunFolder, Status};
+use run_folder::{RunFolder, Status};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -62,11 +62,6 @@ fn run_of(place: &Workplace, ended: Finished, arguments: &str) -> Recorded {
     }
     assert_eq!(helpers_left(), Vec::<String>::new());
     recorded
-}
-
-fn window_s(fault: &FaultEvent) -> (f64, f64) {
-    let seconds = |ns: Option<i64>| ns.expect("it was in force, and ended") as f64 / 1e9;
-    (seconds(fault.applied_ns), seconds(fault.cleared_ns))
 }
 
 fn longest_ms(times: &[f64]) -> f64 {
