@@ -26,7 +26,7 @@ EPOCH_MS = 1_700_000_000_000
 @pytest.fixture(scope="module")
 def study(tmp_path_factory):
     """Three repeats of the preset `quick`."""
-    return unpack(WORKSPACE / "docs/pictures/start.tar.zst", tmp_path_factory.mktemp("study"))
+    return unpack(WORKSPACE / "tests/fixtures/quick.tar.zst", tmp_path_factory.mktemp("study"))
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ import pytest
 import laggard
 from laggard import errors
 
-BUNDLE = Path(__file__).parents[2] / "docs/pictures/start.tar.zst"
+BUNDLE = Path(__file__).parents[2] / "tests/fixtures/quick.tar.zst"
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,7 @@ PERCENTS = [10, 50, 75, 99, 99.99]
 
 @pytest.fixture(scope="module")
 def results(tmp_path_factory):
-    return unpack(WORKSPACE / "docs/pictures/start.tar.zst", tmp_path_factory.mktemp("start"))
+    return unpack(WORKSPACE / "tests/fixtures/quick.tar.zst", tmp_path_factory.mktemp("start"))
 
 
 def measure(run, phase, from_s, to_s):

@@ -66,7 +66,7 @@ fn delay_is_not_better_than_a_disturbed_time() {
 #[test]
 fn demo_on_a_busy_machine_says_what_delay_and_loss_did() {
     let labels = ["baseline", "delay50_mid", "loss5_mid", "loss20_mid", "null_mid", "unusedlink_mid"];
-    let place = Workplace::with_runs("docs/pictures/start.tar.zst", &labels);
+    let place = Workplace::with_runs("tests/fixtures/quick.tar.zst", &labels);
     for folder in RunFolder::list(&place.results()).unwrap() {
         let mut manifest = folder.manifest().unwrap();
         let load = Episode { resource: Resource::Cpu, from_ns: 0, to_ns: manifest.clock.workload_end_ns, mean: 1.8 };

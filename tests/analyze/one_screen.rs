@@ -9,7 +9,7 @@ use run_folder::RunFolder;
 
 const LEVELS: &str = "docs/pictures/levels.tar.zst";
 const LOSS: &str = "docs/pictures/loss.tar.zst";
-const QUICK: &str = "docs/pictures/start.tar.zst";
+const QUICK: &str = "tests/fixtures/quick.tar.zst";
 const COLUMNS: usize = 80;
 
 fn print(arguments: &str) -> String {

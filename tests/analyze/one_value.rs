@@ -220,7 +220,7 @@ fn each_quantity_has_one_value() {
     let mut sources: BTreeMap<Quantity, BTreeSet<String>> =
         quantities().into_iter().map(|quantity| (quantity, BTreeSet::new())).collect();
     let is_long = std::env::var_os("LAGGARD_LONG_SERIES").is_some();
-    for bundle in if is_long { bundles() } else { vec![workspace().join("docs/pictures/start.tar.zst")] } {
+    for bundle in if is_long { bundles() } else { vec![workspace().join("tests/fixtures/quick.tar.zst")] } {
         for (key, numbers) in read(&bundle).numbers {
             let Some((_, first)) = numbers.first() else { continue };
             if numbers.iter().any(|(_, number)| (number - first).abs() > 1e-6 * first.abs().max(1.0)) {

@@ -88,7 +88,7 @@ fn reference_that_missed_its_rate_comes_before_the_fault() {
 fn stalls_that_fill_a_fault_are_no_steady_delay() {
     // With waits of up to 2.7 s, this run answered 161 of 200 puts a second.
     let run_name = "20261231_225153_loss20_mid";
-    let place = Workplace::with_runs("docs/pictures/start.tar.zst", &["loss20_mid"]);
+    let place = Workplace::with_runs("tests/fixtures/quick.tar.zst", &["loss20_mid"]);
     let rows = place.table("delta --by run");
     let row = rows.iter().find(|row| row["run"] == run_name && row["compared"] == "during/before").unwrap();
     assert_eq!(row["ops_per_s_answer"], "worse", "{row}");

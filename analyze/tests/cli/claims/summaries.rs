@@ -19,7 +19,7 @@ use crate::planted::{MS, S, analyze_in, plant_samples};
 
 const LEVELS_MS: [u64; 3] = [10, 20, 30];
 const REASSURANCES: [&str; 3] = ["no put failed", "no harm", "no difference"];
-const SHIPPED: [&str; 2] = ["notebooks/data/recorded.tar.zst", "docs/pictures/start.tar.zst"];
+const SHIPPED: [&str; 2] = ["notebooks/data/recorded.tar.zst", "tests/fixtures/quick.tar.zst"];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Harm {
