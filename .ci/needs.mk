@@ -35,7 +35,7 @@ needs-install: needs-build
 		echo 'hint: run: make install && sudo mkdir -p "$(BIN)" && sudo install -t "$(BIN)" ~/.local/bin/{recorder,analyze}'; exit 1; } >&2
 
 needs-demo: needs-build
-	@.ci/need $(RUN_NEEDS) 2>/dev/null || echo 'That did not work; continuing without it.'
+	@.ci/need $(RUN_NEEDS) 2>/dev/null || echo 'Continuing without the packages that could not be installed.'
 	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD) >/dev/null
 
 needs-images: needs-etcd

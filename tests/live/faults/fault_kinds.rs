@@ -284,7 +284,8 @@ fn a_ramp_rises_and_all_but_the_leader_are_hit() {
         &["delay 100ms target=all-but-leader at=9s for=2s"],
     );
     assert_all_confirmed(&run);
-    let (low, high) = (run.calm_median_ms(2.2, 3.2), run.calm_median_ms(4.8, 5.8));
+    let low = run.median_ms(2.2, 3.2);
+    let high = run.median_ms(4.8, 5.8);
     assert!(high > 1.7 * low && low > 15.0 && high > 110.0, "{low} ms low on the ramp, {high} ms high on it");
     assert!(run.calm_median_ms(7.0, 8.8) < 0.5 * high, "healed");
     assert_delayed(&run, 9.0, 11.0, 100.0);

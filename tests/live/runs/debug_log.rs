@@ -56,8 +56,8 @@ fn events_do_not_continue_the_progress_line() {
     let mut command = wrapped(on_terminal, &place.recorder(failing));
     let mut terminal = command.env("RUST_LOG", "trace").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut output = BufReader::new(terminal.stdout.take().unwrap()).lines().map(Result::unwrap);
-    let is_after_progress = |line: &String| line.contains(" TRACE ") && line.contains("ops/s");
-    let lines: Vec<_> = output.by_ref().filter(is_after_progress).take(2).collect();
+    let events = output.by_ref().filter(|line| line.contains(" TRACE "));
+    let lines: Vec<_> = events.filter(|line| line.contains("ops/s")).take(2).collect();
     assert_eq!(lines.len(), 2, "no event followed a progress line");
     terminal.stdin.as_ref().unwrap().write_all(CTRL_C).unwrap();
     output.for_each(drop);
