@@ -92,23 +92,27 @@ fn medians_by_jobs(runs: &[&Row], column: &str) -> Option<[f64; 2]> {
     })
 }
 
+fn has_delay(label: &str) -> bool {
+    label.starts_with("delay") || label.ends_with("ms")
+}
+
 #[test]
 fn comparison_of_jobs_matches_its_data() {
     let rows = read_rows("jobs.csv");
     let expected = ["slow-follower-short", "leader-or-follower"].map(|plan| {
-        let has_delay = |label: &str| label.starts_with("delay") || label.ends_with("ms");
         let delayed = rows.iter().filter(|row| row["plan"] == plan && has_delay(&row["label"]));
         let experiments = group(delayed, |a, b| a["label"] == b["label"]);
-        let medians = |column| experiments.iter().filter_map(move |runs| medians_by_jobs(runs, column));
         let mut cells = Vec::new();
         for (column, tolerance) in [("median_ms", 0.05), ("p99_ms", 0.15)] {
-            let mut ratios: Vec<f64> = medians(column).map(|[one, two]| two / one).collect();
+            let medians = experiments.iter().filter_map(|runs| medians_by_jobs(runs, column));
+            let mut ratios: Vec<f64> = medians.map(|[one, two]| two / one).collect();
             ratios.sort_by(f64::total_cmp);
             let agreeing = ratios.iter().filter(|&ratio| (ratio - 1.0).abs() <= tolerance).count();
             cells.push(format!("x{:.2} to x{:.2}", ratios[0], ratios[ratios.len() - 1]));
             cells.push(format!("{agreeing} of {}", ratios.len()));
         }
-        let largest = medians("kept_percent").map(|[one, two]| (two - one).abs()).fold(0.0, f64::max);
+        let kept = experiments.iter().filter_map(|runs| medians_by_jobs(runs, "kept_percent"));
+        let largest = kept.map(|[one, two]| (two - one).abs()).fold(0.0, f64::max);
         cells.push(format!("{largest:.1}"));
         cells
     });
