@@ -33,7 +33,7 @@ these with ';'. --rate and --concurrency replace the plan's load as a whole.
 
 Without a plan or a preset, clients send 200 puts a second to the fault's target, or without a fault to all members. \
 --fault with a setting that is not at its default records only that question: the fault in the middle of each run, without \
-baselines or controls.
+controls. Baselines are then recorded only with --at 0.
 
 Exit codes:
   0    all runs finished
