@@ -14,7 +14,7 @@ pub mod load;
 mod measurement;
 pub mod numbers;
 pub mod overview;
-mod phrases;
+pub mod phrases;
 pub(crate) mod reference;
 mod remark;
 pub(crate) mod run_line;

@@ -72,8 +72,8 @@ pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
     if repeats > 1 { format!(" in {affected} of {repeats} runs") } else { String::new() }
 }
 
-/// As [`in_runs`], but only if some runs were not affected.
-pub(super) fn in_some_runs(affected: usize, runs: usize) -> String {
+/// Says how many runs were affected, as in ` in 2 of 3 runs`, unless all were.
+pub fn in_some_runs(affected: usize, runs: usize) -> String {
     if affected < runs { format!(" in {affected} of {runs} runs") } else { String::new() }
 }
 

@@ -3,6 +3,7 @@
 use analyze_measure::per_run::latency::LatencyRow;
 use findings::over_time::align;
 use findings::text::numbers;
+use findings::text::phrases::in_some_runs;
 use findings::{GROUP_REQUESTS_MIN, Level, Unit};
 
 use super::{BASELINE, BASELINE_TAIL, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
@@ -143,7 +144,7 @@ impl<'a> Experiment<'a> {
         let Some((rate, lost)) = self.runs[0].table.achieved_rate.as_deref().and_then(Level::lost_rate) else {
             return Vec::new();
         };
-        let runs = if lost < self.runs.len() { format!(" in {}", counted(lost, "run")) } else { String::new() };
+        let runs = in_some_runs(lost, self.runs.len());
         vec![format!("answered {rate}/s{runs}"), format!("{rate}/s{runs}")]
     }
 }

@@ -38,6 +38,9 @@ pub(super) fn describe(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Optio
     let options: Vec<_> =
         sweeps.map(|levels| format!("`{} --repeat {CHECK_REPEATS}`", levels.arguments().join(" "))).collect();
     (!options.is_empty()).then(|| {
-        format!("Loss is random, so a threshold may be chance. To check, record with {}.", options.join(" and "))
+        format!(
+            "Loss is random, so a threshold may be chance. To check, record a sweep with {}.",
+            options.join(" and ")
+        )
     })
 }

@@ -35,7 +35,7 @@ pub(super) fn describe_controls(experiments: &[JudgedExperiment<'_>], absent: &[
     }
     let are_clear = controls(experiments)
         .all(|control| control.is_all_clear && !absent.iter().any(|run| run.may_repeat(control.factors())));
-    let result = if are_clear { "No harm to requests was found" } else { "No harm is certain" };
+    let result = if are_clear { "No harm to requests was found" } else { "Harm was neither found nor ruled out" };
     let faults = if labels.len() == 1 { "fault" } else { "faults" };
     Some(format!("{result} in {}, whose {faults} should do nothing.", counted(labels.len(), "control")))
 }

@@ -51,8 +51,6 @@ fn column_of(quantity: Quantity) -> Quantity {
 pub(super) fn heading(column: Quantity) -> String {
     let heading = match column {
         Quantity::LONGEST_GAP => "no writes",
-        _ if column == Quantity::FAILED.after() => "failed later",
-        _ if column == Quantity::SLOWEST.after() => "slowest later",
         Quantity::GROUP_MEDIAN => "worst median",
         Quantity::RECOVERY => "recovery",
         Quantity::CATCH_UP => "catch-up",

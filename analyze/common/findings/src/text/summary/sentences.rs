@@ -53,7 +53,7 @@ fn describe_conclusion(conclusion: &Conclusion) -> String {
         Conclusion::AllClear(undecided) => {
             format!("no harm to requests was found, but {}", not_ruled_out("change", undecided))
         }
-        Conclusion::NotRuledOut => "no harm is certain, but it is not ruled out".to_owned(),
+        Conclusion::NotRuledOut => "harm was neither found nor ruled out".to_owned(),
         Conclusion::NoReference => "there is no time without the fault to compare with".to_owned(),
     }
 }
