@@ -1,7 +1,7 @@
 //! Headlines of real recordings, checked against the numbers of `analyze summary` and against known bugs of etcd.
 
 use end_to_end::recorded::SWEEPS;
-use end_to_end::{Workplace, run, workspace};
+use end_to_end::{Workplace, run, unwrapped, workspace};
 use insta::assert_snapshot;
 use run_folder::RunFolder;
 use serde_json::Value;
@@ -158,7 +158,7 @@ fn compare_marks_the_side_that_loses_leases() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("compare stall_etcd3.5.13 stall_etcd3.5.12")).expect_code(0).stdout;
     let first_row = printed.lines().find(|line| line.starts_with("  ") && line.contains(" of 36")).expect(&printed);
-    assert_eq!(first_row.split_whitespace().collect::<Vec<_>>().join(" "), "leases lost 8 of 36 36 of 36 *");
+    assert_eq!(unwrapped(first_row), "leases lost 8 of 36 36 of 36 *");
     let findings = place.table("compare stall_etcd3.5.12 stall_etcd3.5.13 --findings");
     assert_eq!(finding(&findings, "leases_lost")["answer"], "better");
 }

@@ -10,7 +10,7 @@ mod weighing;
 
 use std::path::{Path, PathBuf};
 
-use end_to_end::{Finished, Workplace, run, workspace};
+use end_to_end::{Finished, Workplace, run, unwrapped, workspace};
 use serde_json::Value;
 
 /// Returns a file or folder of tests/fixtures/incidents.
@@ -37,7 +37,7 @@ fn findings(folder: &Path, paths: &str) -> Vec<Value> {
 
 /// Returns the text of a diagnosis without its line breaks.
 fn flowing_text(folder: &Path, paths: &str) -> String {
-    diagnose(folder, paths).expect_code(0).stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    unwrapped(&diagnose(folder, paths).expect_code(0).stdout)
 }
 
 /// Returns the member, the cause and the confidence of each finding.

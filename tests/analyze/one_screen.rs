@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use end_to_end::{Workplace, binaries, run, workspace};
+use end_to_end::{Workplace, binaries, run, unwrapped, workspace};
 use findings::recording::RunLine;
 use run_folder::RunFolder;
 
@@ -24,10 +24,6 @@ fn print_in_terminal(arguments: &str) -> String {
     run(&mut script).expect_code(0).stdout.replace('\r', "")
 }
 
-fn words(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn tables_and_sentences_fit_a_narrow_terminal() {
     for command in ["verdict", "verdict --overview", "delta", "summary", "list", "recovery", "severity"] {
@@ -39,7 +35,7 @@ fn tables_and_sentences_fit_a_narrow_terminal() {
 #[test]
 fn only_a_terminal_loses_columns_and_never_the_failures() {
     let arguments = format!("verdict --overview {LOSS}");
-    let narrow = words(&print_in_terminal(&arguments));
+    let narrow = unwrapped(&print_in_terminal(&arguments));
     assert!(narrow.contains("left out for lack of width") && narrow.contains("94 %"), "{narrow}");
     assert!(!print(&arguments).contains("left out"));
 }
@@ -49,7 +45,7 @@ fn gate_keeps_its_limit_and_sets_marks_apart_from_units() {
     let arguments = format!("gate --dir {LOSS} --rule 'during.throughput >= 0.8 * before' --pattern loss5_mid");
     let narrow = print_in_terminal(&arguments);
     assert!(narrow.lines().all(|line| line.chars().count() <= COLUMNS), "{narrow}");
-    assert!(words(&narrow).contains("observed limit") && narrow.contains("_loss5_mid"), "{narrow}");
+    assert!(unwrapped(&narrow).contains("observed limit") && narrow.contains("_loss5_mid"), "{narrow}");
     let wide = print(&format!("gate --dir {LOSS} --rule during.throughput>=0.8*before --pattern loss5_mid"));
     assert!(wide.contains(" ops/s (w)"), "{wide}");
 }
@@ -88,7 +84,7 @@ fn delta_gives_the_answers_of_the_verdict() {
 
 #[test]
 fn a_fault_is_compared_with_its_baseline_by_name_and_value() {
-    let text = words(&print(&format!("compare --dir {QUICK} baseline delay50_mid")));
+    let text = unwrapped(&print(&format!("compare --dir {QUICK} baseline delay50_mid")));
     assert!(text.contains("baseline delay50_mid change all puts median 3.5 ms 106 ms x30 *"), "{text}");
     insta::assert_snapshot!(print(&format!("compare --dir {QUICK} baseline delay50_mid")));
 }

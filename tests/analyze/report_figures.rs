@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use end_to_end::recorded::SWEEPS;
-use end_to_end::{Workplace, run, workspace};
+use end_to_end::{Workplace, run, unwrapped, workspace};
 use roxmltree::{Document, Node, ParsingOptions};
 use run_folder::RunFolder;
 
@@ -45,10 +45,7 @@ fn draw(place: &Workplace, command: &str, dir: &str, has_caption: bool) -> Conte
     let printed = run(&mut analyze).expect_code(0).stderr;
     let caption = printed.split_once("caption: ").map_or("", |(_, caption)| caption);
     let svg = fs::read_to_string(place.path().join("plot.svg")).unwrap();
-    Content::new(
-        Document::parse(&svg).unwrap().root_element(),
-        &caption.split_whitespace().collect::<Vec<_>>().join(" "),
-    )
+    Content::new(Document::parse(&svg).unwrap().root_element(), &unwrapped(caption))
 }
 
 /// Compares each figure with its command, and returns what they show.

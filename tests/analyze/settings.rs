@@ -1,7 +1,7 @@
 //! Sweeps over settings, on the runs of `tests/fixtures/record-settings`.
 
 use end_to_end::recorded::FORMAT_15;
-use end_to_end::{Workplace, run, workspace};
+use end_to_end::{Workplace, run, unwrapped, workspace};
 
 const SETTINGS: &str = "tests/fixtures/settings.tar.zst";
 /// A follower with 100 ms of delay, and clients that are pinned or take turns.
@@ -13,7 +13,7 @@ const TIMEOUTS: [&str; 2] = ["pause_mid_election-timeout1s", "pause_mid_election
 
 fn summary(place: &Workplace) -> String {
     let printed = run(&mut place.analyze("verdict --by sweep")).expect_code(0).stdout;
-    printed.split_whitespace().collect::<Vec<_>>().join(" ")
+    unwrapped(&printed)
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn summary_gives_the_gain_and_the_cost_of_more_clients() {
 #[test]
 fn summary_names_the_price_of_pinning() {
     let printed = run(Workplace::new().analyze("verdict --by sweep --dir").arg(workspace().join(PINNED)));
-    let summary = printed.expect_code(0).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let summary = unwrapped(&printed.expect_code(0).stdout);
     assert!(summary.contains("throughput 352/s 288/s 71/s *"), "{summary}");
     assert!(summary.contains("the slowest member's clients throughput 93/s 9.2/s"), "{summary}");
 }

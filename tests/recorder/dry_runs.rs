@@ -3,7 +3,7 @@
 use end_to_end::namespace::without_namespaces;
 use end_to_end::recorded::{FORMAT_12, FORMAT_14};
 use end_to_end::resumable::{RESUME, make_resumable, pending, study};
-use end_to_end::{Finished, Workplace, run, skip};
+use end_to_end::{Finished, Workplace, run, skip, unwrapped};
 
 fn dry_run(place: &Workplace, plan: &str, options: &str) -> Finished {
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
@@ -86,7 +86,7 @@ fn resumed_sweep_keeps_its_kind_of_sandbox() {
 fn every_fault_and_task_is_shown_with_its_member() {
     let plan = "[[experiment]]\nlabel = 'x'\ntarget = 'leader'\ndo = 'defrag at=1s; compact target=etcd2 at=2s'";
     let table = dry_run(&Workplace::new(), plan, "").expect_code(0).stdout;
-    let words = table.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = unwrapped(&table);
     assert!(words.contains("defrag leader 1..") && words.contains("and compact etcd2 2.."), "{table}");
 }
 

@@ -5,7 +5,7 @@
 use std::process::Command;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, python_with_pandas, run, workspace};
+use end_to_end::{Workplace, python_with_pandas, run, unwrapped, workspace};
 
 #[test]
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
@@ -26,8 +26,7 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     pandas_agrees(&recorded, row("all"));
 
     let verdict = run(&mut place.analyze("verdict --by run")).expect_code(0).stdout;
-    // Where lines break depends on the numbers.
-    let verdict = verdict.split_whitespace().collect::<Vec<_>>().join(" ");
+    let verdict = unwrapped(&verdict);
     assert!(
         verdict.to_lowercase().contains("the median put took ") && verdict.contains("clients on the slow member"),
         "{verdict}"

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, run, skip, workspace};
+use end_to_end::{Workplace, run, skip, unwrapped, workspace};
 use run_folder::app::AppKind;
 
 use super::recording::build_go_examples;
@@ -112,7 +112,7 @@ fn prometheus_alerts_become_events_with_their_member() {
     assert!(seconds(slow_disk.intended_ns) > 2.6, "no slow fsync can have ended earlier");
 
     let verdict = run(&mut place.analyze("verdict")).expect_code(0).stdout;
-    let verdict = verdict.split_whitespace().collect::<Vec<_>>().join(" ");
+    let verdict = unwrapped(&verdict);
     for expected in [
         &format!("The alert SlowDisk fired for {target} after "),
         "; 2 rules stayed silent;",

@@ -5,7 +5,7 @@ use std::thread;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Workplace, run};
+use end_to_end::{Workplace, run, unwrapped};
 
 const LOAD: &str = "--rate 60 --warm-up 0.5";
 const MEMBERS_IN_SANDBOX: &str = "10.77.0.2:2379,10.77.1.2:2379,10.77.2.2:2379";
@@ -30,7 +30,7 @@ fn a_fault_hits_every_member_of_a_zone() {
     assert_eq!(hit, [("west", 3), ("west", 4)]);
     assert!(recorded.texts("outcome").iter().all(|outcome| outcome.as_deref() == Some("ok")));
     let verdict = run(&mut place.analyze("verdict")).expect_code(0).stdout;
-    assert!(verdict.contains("zone west (2 followers) cut off"), "{verdict}");
+    assert!(unwrapped(&verdict).contains("zone west (2 followers) cut off"), "{verdict}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, run};
+use end_to_end::{Workplace, run, unwrapped};
 use run_folder::RunFolder;
 use run_folder::spec::CongestionControl;
 
@@ -83,7 +83,7 @@ fn runs_are_compared_only_with_the_same_algorithm() {
     }
     let [cubic, reno] = ["cubic", "reno"].map(|label| Recorded::labelled(&place.results(), label));
     let compared = run(place.analyze("compare").arg(cubic.folder.dir()).arg(reno.folder.dir())).expect_code(0);
-    let text = compared.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = unwrapped(&compared.stdout);
     let expected =
         format!("congestion control is cubic in {}, and reno in {}", cubic.folder.name(), reno.folder.name());
     assert!(text.contains(&expected), "{text}");

@@ -8,7 +8,7 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::proxies::free_port;
 use end_to_end::user_home::Home;
-use end_to_end::{Workplace, run, skip};
+use end_to_end::{Workplace, run, skip, unwrapped};
 use serde_json::Value;
 
 fn raft_index(cluster: &Foreign) -> Value {
@@ -34,7 +34,7 @@ fn collects_from_members_without_writing() {
     files.sort();
     assert_eq!(files, ["m0.metrics", "m1.metrics", "member_list.json", "status.jsonl"]);
     assert!(files.iter().all(|file| !fs::read_to_string(folder.join(file)).unwrap().contains("secret")));
-    let text = run(&mut place.analyze("diagnose incident")).expect_code(0).stdout;
+    let text = unwrapped(&run(&mut place.analyze("diagnose incident")).expect_code(0).stdout);
     assert!(text.contains("Read 4 files.") && text.contains("m2: state unknown; no log; no metrics."), "{text}");
     assert_eq!(text.matches(" scrapes of ").count(), 2, "{text}");
 
@@ -51,7 +51,7 @@ fn collects_with_tls_and_a_user() {
     assert!(refused.contains("--cacert"), "{refused}");
     home.recorder(&format!("{collect} --insecure-skip-tls-verify --user root:laggard")).expect_code(0);
     home.recorder("down").expect_code(0);
-    let text = run(&mut home.place.analyze("diagnose incident")).expect_code(0).stdout;
+    let text = unwrapped(&run(&mut home.place.analyze("diagnose incident")).expect_code(0).stdout);
     assert!(text.contains("no log; 2 scrapes of "), "{text}");
 }
 
@@ -139,7 +139,7 @@ fn collects_all_samples_from_a_prometheus_with_a_low_limit() {
         ["did not respond to a scrape", "missed its last"].map(|text| format!("{} {text}", cluster.endpoints[2]));
     for input in ["incident", "range.json", "dump.txt"] {
         let text = run(&mut place.analyze(&format!("diagnose {input}"))).expect_code(0).stdout;
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace(')', "");
+        let text = unwrapped(&text).replace(')', "");
         assert!(killed.iter().any(|killed| text.contains(killed)), "{input}: {text}");
         assert_eq!(text.matches(" scrapes of ").count(), 3, "{input}: {text}");
     }

@@ -3,7 +3,7 @@
 use std::fs;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, run};
+use end_to_end::{Workplace, run, unwrapped};
 
 /// Returns the last value of a metric in a file of pages.
 fn last_value(pages: &str, metric: &str) -> f64 {
@@ -31,7 +31,7 @@ fn bursts_reach_their_member_and_raw_files_show_them() {
     assert!(sent[0] >= acknowledged[1] * 3.9e6 && sent[1] < 1e6, "{sent:?} bytes, {acknowledged:?}");
 
     let notes = run(place.analyze("diagnose").arg(recorded.folder.raw())).expect_code(0).stdout;
-    assert_eq!(notes.matches(" scrapes of ").count(), 3, "{notes}");
+    assert_eq!(unwrapped(&notes).matches(" scrapes of ").count(), 3, "{notes}");
     let checked = run(&mut place.analyze("check"));
     assert!(matches!(checked.code, Some(0 | 5)), "the burst's writes are no violation: {checked:?}");
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, NO_ENGINE, binaries, run, workspace};
+use end_to_end::{Finished, NO_ENGINE, binaries, run, unwrapped, workspace};
 
 /// A step of the recipe: its name, and its script.
 #[derive(Debug)]
@@ -74,7 +74,7 @@ fn the_recipe_for_ci_works_as_it_stands() {
     // Shorter, and with a limit that always holds. Concurrent tests may disturb the time that it compares with.
     let short = step("triples").replace("--duration 60 --at 20 --for 20", "--duration 9 --at 3 --for 3");
     let judged = run_script(&home, &short.replace("3 * before", "1000 * before"));
-    let is_disturbed = judged.stdout.contains("the time that the rule compares with was");
+    let is_disturbed = unwrapped(&judged.stdout).contains("the time that the rule compares with was");
     let judged = judged.expect_code(if is_disturbed { 5 } else { 0 });
     assert!(judged.stdout.contains("during.put.p99 <= 1000 * before"), "{}", judged.stdout);
 

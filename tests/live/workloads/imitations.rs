@@ -2,8 +2,8 @@
 //! 1.34 under the same faults, with shorter times.
 
 use end_to_end::recorded::Recorded;
-use end_to_end::run;
 use end_to_end::user_home::Home;
+use end_to_end::{run, unwrapped};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
 /// Gives each member 3 s.
@@ -36,7 +36,7 @@ fn patroni_steps_down_when_all_members_are_slow_and_keeps_its_lease() {
     assert_eq!((again.outcome, again.worker), (Outcome::Ok, first.worker));
 
     let verdict = run(&mut home.place.analyze("verdict")).expect_code(0).stdout;
-    for text in [stderr, verdict] {
+    for text in [stderr, unwrapped(&verdict)] {
         assert!(text.contains("lock was lost once") && text.contains("--app patroni"), "{text}");
     }
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
-use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
+use end_to_end::{run, unwrapped};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
 /// The ids of all leases that the cluster has.
@@ -75,7 +75,7 @@ fn leases_are_lost_through_a_member_that_stands_still() {
     assert_eq!(lost(&renewals(&recorded)), through_it);
     run(&mut home.place.analyze("check")).expect_code(0);
     let verdict = run(&mut home.place.analyze("verdict")).expect_code(0).stdout;
-    assert!(verdict.split_whitespace().collect::<Vec<_>>().join(" ").contains("2 of 6 leases were lost"), "{verdict}");
+    assert!(unwrapped(&verdict).contains("2 of 6 leases were lost"), "{verdict}");
 
     let short = run(&mut home.command("run short --leases 2 --ttl 1s --duration 2 --cluster sandbox")).expect_code(1);
     assert!(short.stderr.contains("--ttl 1s") && short.stderr.contains("at least 2s"), "{}", short.stderr);

@@ -288,3 +288,8 @@ impl Finished {
         self
     }
 }
+
+/// Joins a text's words with single spaces. Where the lines of a sentence break depends on its numbers.
+pub fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
