@@ -50,7 +50,7 @@ fn failures_before_the_fault_have_their_own_figures() {
     let group = open("far").table("verdict --findings").into_iter().find(|row| row["quantity"] == "group_response_p50");
     assert!(group.unwrap()["text"].to_string().contains("puts through etcd0: 313 ms"));
     assert!(killed.contains("against 29 % without the fault"), "{killed}");
-    assert!(!killed.contains("no harm"), "{killed}");
+    assert!(!killed.contains("no harm") && !killed.contains("harm was neither"), "{killed}");
     let findings = open("far_null").table("verdict --findings");
     assert!(findings.iter().any(|row| row["quantity"] == "not_ok_share" && row["answer"] == "cannot tell"));
     assert!(findings.iter().all(|row| row["answer"] != "worse"), "{findings:?}");

@@ -18,7 +18,7 @@ use super::onsets::{plant_level, read_cell, summary};
 use crate::planted::{MS, S, analyze_in, plant_samples};
 
 const LEVELS_MS: [u64; 3] = [10, 20, 30];
-const REASSURANCES: [&str; 3] = ["no put failed", "no harm", "no difference"];
+const REASSURANCES: [&str; 4] = ["no put failed", "no harm", "harm was neither", "no difference"];
 const SHIPPED: [&str; 2] = ["notebooks/data/recorded.tar.zst", "tests/fixtures/quick.tar.zst"];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -165,7 +165,7 @@ fn a_summary_shows_each_planted_harm_and_reassures_no_more() {
             for reassurance in REASSURANCES {
                 assert!(after.matches(reassurance).count() <= before.matches(reassurance).count(), "{context}");
             }
-            assert!(!after.contains("no harm"), "{context}");
+            assert!(!after.contains("no harm") && !after.contains("harm was neither"), "{context}");
         }
     }
 }
